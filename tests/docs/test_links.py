@@ -46,18 +46,30 @@ def test_local_links_resolve_to_page_and_anchor(page: Path) -> None:
     assert broken == []
 
 
+def link_targets() -> set[str]:
+    """Return every page and heading, written as the product prints them."""
+    sections = {f"{label(page)}#{anchor}" for page in pages() for anchor in anchors(page)}
+    return sections | {label(page) for page in pages()}
+
+
 def test_doc_links_in_code_and_manifests_resolve() -> None:
-    shipped = ("charts", "examples", "hooks", "metacontroller", "samples")
+    shipped = ("charts", "crds", "examples", "hooks", "metacontroller", "samples")
     files = [file for name in shipped for file in (ROOT / name).rglob("*") if file.is_file()]
     named = {
         found
         for file in files
         if file.suffix in {".py", ".txt", ".yaml"}
-        for found in re.findall(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?", file.read_text())
+        for found in re.findall(r"\bdocs/[\w/-]+\.md(?:#[\w-]+)?", file.read_text())
     }
     assert named
-    known = {(label(page), anchor) for page in pages() for anchor in ("", *anchors(page))}
-    assert named - known == set()
+    assert named - link_targets() == set()
+
+
+def test_links_that_releases_print_still_resolve() -> None:
+    """Installed controllers, plugins, alerts and charts keep printing them."""
+    printed = set(Path(__file__).with_name("released-links.txt").read_text().split())
+    assert printed
+    assert printed - link_targets() == set()
 
 
 def test_each_release_has_the_same_headings() -> None:
