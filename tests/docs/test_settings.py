@@ -8,12 +8,15 @@ import yaml
 
 from hooks.settings import SETTINGS
 from tests.support.docs.pages import (
+    OPERATIONS,
     PREREQUISITES,
     ROOT,
     code,
     commands,
     label,
     pages,
+    rows,
+    section,
     spans,
     split_commands,
 )
@@ -75,3 +78,23 @@ def test_settings_used_by_chart_exist() -> None:
     set_here = {*values["postgresql"]["settings"], *values["settings"]}
     set_here |= set(re.findall(r'(?:set \$settings|dict) "([A-Z_]+)"', helpers))
     assert set_here - NAMES == set()
+
+
+def test_sizing_gives_the_defaults_of_the_chart_and_the_base():
+    table = rows(section(OPERATIONS, "Size the controller"))
+    shown = {name.strip("`"): value.strip("`") for name, value in table if name.startswith("`")}
+    (values,) = load(ROOT / "charts" / "database-hooks" / "values.yaml")
+    (deployment,) = load(ROOT / "metacontroller" / "base" / "deployment.yaml")
+    (container,) = deployment["spec"]["template"]["spec"]["containers"]
+
+    assert shown == sizing(values["replicas"], values["resources"])
+    assert shown == sizing(deployment["spec"]["replicas"], container["resources"])
+
+
+def sizing(replicas, resources):
+    """Return the replicas and each quantity by the path of its Helm value."""
+    by_path = {"replicas": str(replicas)}
+    for bound, quantities in resources.items():
+        for name, quantity in quantities.items():
+            by_path[f"resources.{bound}.{name}"] = quantity
+    return by_path
