@@ -106,6 +106,11 @@ def test_login_that_the_server_does_not_admit(reader, installation):
         reader.follow(LOGINS, "Find out why a login is not Ready")
 
 
+def test_migration_as_the_owner(reader):
+    reader.follow(LOGINS, "Run migrations as the owner", exit_codes=(1,))
+    reader.run("kubectl -n team-a delete deployment web")
+
+
 def test_custom_logins(reader):
     reader.follow(LOGINS, "Limit a login to some tables", exit_codes=(1,))
     reader.follow(LOGINS, "Grant functions and columns", exit_codes=(1,))
