@@ -133,7 +133,9 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds.settle()
     assert rds.status().reason == "ProvisioningFailed"
     assert rds.status().message == (
-        'role \'NAME\' is a member of "rds_iam". Have a superuser run REVOKE "rds_iam" FROM "NAME"'
+        "role 'NAME' is a member of \"rds_iam\" (a predefined role that affects other Tenants)."
+        " First check whether the application relies on that: see docs/reference/drift.md."
+        ' Have a superuser run REVOKE "rds_iam" FROM "NAME"'
     )
     for ssl_mode, expected in SHUT_OUT.items():
         rds.cluster.replace(

@@ -24,6 +24,14 @@ INVALID_PASSWORD = "28P01"  # noqa: S105  a SQLSTATE
 
 _ADMIN_ATTRIBUTES = frozenset({"CREATEDB", "CREATEROLE"})
 """The attributes that the admin role has, and can therefore remove."""
+_DISALLOWED_KINDS = {
+    "predefined": "a predefined role that affects other Tenants",
+    "tenant": "a Tenant's role",
+    "login": "a login of another database",
+}
+_MEMBERSHIP_CAUTION = (
+    "first check whether the application relies on that: see docs/reference/drift.md"
+)
 
 
 def name_allowed(facts: ServerFacts) -> Verdict[Provision]:
@@ -78,7 +86,8 @@ def _check_role_attributes(facts: AccountFacts, name: str, role: Role) -> Stuck 
             f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES
         )
     elif role.memberships:
-        cause, fix = describe_memberships(role.memberships, name, facts.server.admin_role)
+        cause, revoke = describe_memberships(role.memberships, name, facts.server.admin_role)
+        fix = messages.sentences(_MEMBERSHIP_CAUTION, revoke)
     elif not role.can_login and facts.row.was_enabled and name == facts.username:
         cause = "is set to NOLOGIN"
         fix = _advise_statement(f"{alter} LOGIN")
@@ -123,14 +132,23 @@ def describe_memberships(
         )
         for each in revocable or memberships
     ]
-    names = {
-        quote(each.role) + ("" if each.is_direct else f" through {quote(each.through)}")
-        for each in shown
-    }
+    names = set(map(_describe_group, shown))
     statements = "; ".join(sorted({each.revoke(member) for each in shown}))
     return f"is a member of {messages.few(names)}", _advise_statement(
         statements, by_admin=bool(revocable)
     )
+
+
+def _describe_group(membership: Membership) -> str:
+    """Name a group and why it is refused. Its kind comes first, which no ALTER ROLE can change."""
+    text = quote(membership.role)
+    if membership.kind:
+        text += f" ({_DISALLOWED_KINDS[membership.kind]})"
+    elif membership.attributes:
+        text += f" (a role with {membership.attributes})"
+    if not membership.is_direct:
+        text += f" through {quote(membership.through)}"
+    return text
 
 
 def _advise_statement(statement: str, *, by_admin: bool = True) -> str:

@@ -254,6 +254,8 @@ class Membership:
         through: the role that was granted directly; `role` itself or a member of it.
         grantor: the role that REVOKE must name; empty for a superuser or the admin role.
         is_revocable: the admin role can revoke the grant.
+        kind: the kind of `role`, if no account may be a member of such a role.
+        attributes: the disallowed attributes of `role`, such as `CREATEROLE and CREATEDB`.
     """
 
     role: str
@@ -261,6 +263,8 @@ class Membership:
     has_admin_option: bool = False
     grantor: str = field(default="", repr=False)
     is_revocable: bool = False
+    kind: Literal["predefined", "tenant", "login"] | None = field(default=None, repr=False)
+    attributes: str = field(default="", repr=False)
 
     @property
     def is_direct(self) -> bool:

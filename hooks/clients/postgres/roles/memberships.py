@@ -44,15 +44,25 @@ _DISALLOWED = """
         SELECT m.roleid, through FROM pg_auth_members m JOIN held ON m.member = held.oid
         WHERE m.grantor <> m.roleid
     )
-    SELECT h.rolname AS role, {fields}
+    SELECT h.rolname AS role, {fields}, why.kind, why.attributes
     FROM held JOIN pg_roles h USING (oid)
-    JOIN pg_auth_members m ON m.roleid = held.through AND m.member = %(oid)s::int8::oid
-    WHERE h.rolsuper OR h.rolcreaterole OR h.rolcreatedb OR h.rolreplication OR h.rolbypassrls
-        OR h.rolname = ANY(%(roles)s)
-        OR (SELECT true FROM {schema}.tenant t WHERE t.role_name = h.rolname)
+    JOIN pg_auth_members m ON m.roleid = held.through AND m.member = %(oid)s::int8::oid,
+    LATERAL (SELECT
+        CASE WHEN h.rolname = ANY(%(roles)s) THEN 'predefined'
+            WHEN (SELECT true FROM {schema}.tenant t WHERE t.role_name = h.rolname) THEN 'tenant'
+            WHEN {is_foreign_login} THEN 'login'
+        END AS kind,
+        concat_ws(' and ',
+            CASE WHEN h.rolsuper THEN 'SUPERUSER' END,
+            CASE WHEN h.rolcreaterole THEN 'CREATEROLE' END,
+            CASE WHEN h.rolcreatedb THEN 'CREATEDB' END,
+            CASE WHEN h.rolreplication THEN 'REPLICATION' END,
+            CASE WHEN h.rolbypassrls THEN 'BYPASSRLS' END) AS attributes
+    ) why
+    WHERE why.kind IS NOT NULL OR why.attributes <> ''
 """
-_OR_FOREIGN_LOGIN = """
-    OR (SELECT l.database_name NOT IN (
+_IS_FOREIGN_LOGIN = """
+    (SELECT l.database_name NOT IN (
             SELECT database_name FROM {schema}.tenant
             WHERE role_oid = m.member AND role_name = pg_get_userbyid(m.member)
             UNION ALL SELECT database_name FROM {schema}.login
@@ -89,9 +99,10 @@ class Memberships:
     @translating("cannot read the role's memberships")
     def disallowed(self, oid: int) -> frozenset[Membership]:
         """Return a role's direct and indirect memberships that reach beyond its own database."""
-        query = _DISALLOWED + (_OR_FOREIGN_LOGIN if self._table.has_logins() else "")
+        is_foreign_login = _IS_FOREIGN_LOGIN if self._table.has_logins() else "false"
+        query = self._compose(_DISALLOWED, is_foreign_login=self._table.compose(is_foreign_login))
         values = {"oid": oid, "roles": _DISALLOWED_ROLES}
-        return frozenset(self._table.read_as(Membership, self._compose(query), values))
+        return frozenset(self._table.read_as(Membership, query, values))
 
     @translating("cannot read the owner's memberships")
     def inherited_by_owner(self, login: str) -> frozenset[Membership]:
@@ -122,6 +133,6 @@ class Memberships:
             for (role,) in self._connection.rows(query):
                 self._connection.rows(grant.format(sql.Identifier(role)))
 
-    def _compose(self, query: str) -> sql.Composed:
+    def _compose(self, query: str, **parts: sql.Composable) -> sql.Composed:
         fields = sql.SQL(_FIELDS).format(since16=self._table.since(V16))
-        return self._table.compose(query, fields=fields)
+        return self._table.compose(query, fields=fields, **parts)
