@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from hooks.account.ownership.renamed import REUSED_OID_CAUTION
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,
@@ -190,12 +191,9 @@ def _check_not_renamed(facts: DeletionFacts) -> Stuck | None:
     assert isinstance(server, Snapshot)  # noqa: S101  there is a row
     for what, name in (("role", server.renamed_role), ("database", server.renamed_database)):
         if name is not None:
-            return Stuck(
-                PROVISIONING_FAILED,
-                f"the {what} of this {facts.identity.kind.noun} was renamed to {name!r}. If the"
-                " server was restored from a dump, first check whose it is. To continue the"
-                " deletion, rename it back, or drop it",
-            )
+            problem = f"the {what} of this {facts.identity.kind.noun} was renamed to {name!r}"
+            fix = "to continue the deletion, rename it back, or drop it"
+            return Stuck(PROVISIONING_FAILED, messages.sentences(problem, REUSED_OID_CAUTION, fix))
     return None
 
 

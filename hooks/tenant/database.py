@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from hooks.account.facts import AccountFacts, Provision
+from hooks.account.ownership.renamed import advise_renaming_back
 from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
 from hooks.account.role import limits
 from hooks.account.session import AccountSession
@@ -14,7 +15,6 @@ from hooks.core import events
 from hooks.core.decision import Act, Met, Stuck, Verdict
 from hooks.core.events import Event
 from hooks.core.messages import sentences
-from hooks.core.text import quote
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.schemas import missing_schemas, schemas_verified
@@ -74,8 +74,7 @@ def _create_or_report_missing_database(
         create = CreateDatabase(name, facts.row.role, locale)
         return Act(create, PROVISIONING_FAILED, f"creating database {name!r}")
     if renamed is not None:
-        statement = f"ALTER DATABASE {quote(renamed)} RENAME TO {quote(name)}"
-        return Stuck(CONFLICT, f"database {name!r} was renamed to {renamed!r}: run {statement}")
+        return Stuck(CONFLICT, advise_renaming_back("database", name, renamed))
     problem = f"database {name!r} was dropped"
     return facts.spec.recovery.data_lost.conflict(problem, "if you can, restore it")
 

@@ -153,7 +153,8 @@ def test_external_secret_is_unchanged_during_failures(
             (
                 "Conflict",
                 (
-                    "role 'NAME' was renamed to 'aside_NAME': run"
+                    "role 'NAME' was renamed to 'aside_NAME'. If the server was restored from"
+                    " a dump, first check whose it is. To rename it back, run"
                     ' ALTER ROLE "aside_NAME" RENAME TO "NAME"'
                 ),
             ),
@@ -164,7 +165,8 @@ def test_external_secret_is_unchanged_during_failures(
             (
                 "Conflict",
                 (
-                    "database 'NAME' was renamed to 'aside_NAME': run"
+                    "database 'NAME' was renamed to 'aside_NAME'. If the server was restored from"
+                    " a dump, first check whose it is. To rename it back, run"
                     ' ALTER DATABASE "aside_NAME" RENAME TO "NAME"'
                 ),
             ),

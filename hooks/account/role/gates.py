@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from hooks.account.credential.gates import stored_credentials
 from hooks.account.facts import AccountFacts, Observed, Provision
+from hooks.account.ownership.renamed import advise_renaming_back
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.role import limits
 from hooks.account.secret import external_secret
@@ -71,8 +72,7 @@ def _create_or_report_missing_role(facts: AccountFacts) -> Verdict[Provision]:
     if facts.row.role_oid is None:
         return Act(CreateRole(facts.row.uid, name), PROVISIONING_FAILED, f"creating role {name!r}")
     if renamed is not None:
-        statement = f"ALTER ROLE {quote(renamed)} RENAME TO {quote(name)}"
-        return Stuck(CONFLICT, f"role {name!r} was renamed to {renamed!r}: run {statement}")
+        return Stuck(CONFLICT, advise_renaming_back("role", name, renamed))
     problem = f"role {name!r} was dropped"
     return facts.spec.recovery.data_lost.conflict(problem, "if you can, restore it")
 

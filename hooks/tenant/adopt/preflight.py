@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from hooks.account.credential.gates import is_unused
 from hooks.account.facts import AccountFacts
+from hooks.account.ownership.renamed import advise_renaming_back
 from hooks.account.role.gates import INVALID_PASSWORD
 from hooks.account.secret.gates import name_conflict
 from hooks.clients import Row, SessionInfo, StoredCredential
@@ -95,8 +96,7 @@ def _check_not_renamed(facts: AccountFacts) -> list[str]:
     spec = facts.spec
     server = facts.server
     return [
-        f"the recorded {kind} was renamed to {renamed!r}: run"
-        f" ALTER {kind.upper()} {quote(renamed)} RENAME TO {quote(name)}"
+        f"the recorded {advise_renaming_back(kind, name, renamed)}"
         for kind, name, current, renamed in (
             ("role", spec.role, server.role, server.renamed_role),
             ("database", spec.database, server.database, server.renamed_database),

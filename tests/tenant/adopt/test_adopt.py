@@ -108,7 +108,10 @@ def test_plan_lists_required_adoption_steps(facts: TenantFacts, expected: list[S
         "half-dropped": (observed(role=replace(ROLE, oid=1), database=None), "does not exist"),
         "renamed": (
             observed(role=None, renamed_role="x"),
-            'was renamed to \'x\': run ALTER ROLE "x" RENAME TO "orders"',
+            (
+                "was renamed to 'x'. If the server was restored from a dump, first check whose it"
+                ' is. To rename it back, run ALTER ROLE "x" RENAME TO "orders"'
+            ),
         ),
         "elevated": (
             observed(role=replace(ROLE, attributes=frozenset({"CREATEDB"}))),
