@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
-from hooks.account.options import secret_template
+from hooks.account.options import secret_template, yaml_fixes
 from hooks.core.names import DNS_SUBDOMAIN, MAX_NAME
 
 # Metacontroller copies the ExternalSecret into an annotation, which must stay below 256 KiB.
@@ -27,7 +27,6 @@ _NAME = re.compile(r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
 _NAME_RULE = "at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends"
 _DATA_KEY = re.compile(r"(?!\.\.|\.\Z)[-A-Za-z0-9_.]{1,253}")
 """A key of a Secret, such as `DB_URL` or `.pgpass`, but not `.` or `..data`."""
-_SYNTAX = "write one 'name: value' per line, in YAML, and quote values with special characters"
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +95,7 @@ def _scalars(text: str) -> list[str]:
     scalars = []
     is_open = False
     has_ended = False
+    fix = yaml_fixes.SYNTAX
     try:
         for event in yaml.parse(text + "\n", yaml.BaseLoader):
             if isinstance(event, yaml.MappingStartEvent) and not (is_open or has_ended):
@@ -103,9 +103,10 @@ def _scalars(text: str) -> list[str]:
             elif isinstance(event, yaml.MappingEndEvent):
                 is_open = False
                 has_ended = True
-            elif isinstance(event, yaml.ScalarEvent) and is_open:
-                if event.tag or event.anchor:
-                    break
+            elif isinstance(event, yaml.NodeEvent) and event.anchor:
+                fix = yaml_fixes.ANCHORS
+                break
+            elif isinstance(event, yaml.ScalarEvent) and is_open and not event.tag:
                 scalars.append(event.value)
             elif isinstance(event, yaml.NodeEvent):
                 break
@@ -113,4 +114,4 @@ def _scalars(text: str) -> list[str]:
             return scalars
     except (yaml.YAMLError, ValueError, OverflowError):  # the last two: an escape beyond Unicode
         pass
-    raise ValueError(_SYNTAX)
+    raise ValueError(fix)

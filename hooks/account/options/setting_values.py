@@ -13,6 +13,7 @@ from difflib import get_close_matches
 
 import yaml
 
+from hooks.account.options import yaml_fixes
 from hooks.clients.postgres.values import Settings, SettingValue
 
 _MAX_INTEGER = 2**31 - 1
@@ -29,7 +30,6 @@ _QUOTED = r'"(?:[^"]|"")*"'
 """A quoted identifier, such as `"Sales Data"`, in which a quote is doubled."""
 _SCHEMA = rf"""{_QUOTED}|[^\s,"']+"""
 """One name in a search path: `app`, `$user` or a quoted identifier."""
-_SYNTAX = "write one 'name: value' per line, in YAML, and quote values with special characters"
 _SCHEMAS = 'schema names separated by commas, such as app, "Sales Data", public'
 
 
@@ -142,10 +142,13 @@ def _entries(text: str) -> list[tuple[yaml.Node, yaml.Node]]:
     """Return the entries of the mapping as they are written: `off` and `1.1` stay text."""
     try:
         root = yaml.compose(text, yaml.BaseLoader)
+    except yaml.composer.ComposerError as error:
+        is_alias = "undefined alias" in str(error.problem)
+        raise ValueError(yaml_fixes.OUTER_ANCHORS if is_alias else yaml_fixes.SYNTAX) from None
     except (yaml.YAMLError, RecursionError, ValueError, OverflowError):  # or a bad \U escape
-        raise ValueError(_SYNTAX) from None
+        raise ValueError(yaml_fixes.SYNTAX) from None
     if not isinstance(root, yaml.MappingNode | None):
-        raise ValueError(_SYNTAX)  # noqa: TRY004  the text is invalid, not its type
+        raise ValueError(yaml_fixes.SYNTAX)  # noqa: TRY004  the text is invalid, not its type
     return root.value if root else []
 
 
