@@ -35,7 +35,10 @@ RUN_CHECK = f"{PLUGIN} check  # for an administrator"
 _FEW = 3
 _ORDINARY_WORD = re.compile(r"[a-z]+,? ")
 _QUOTED = r"""`[^`]*`|"[^"]*"|(?<!\w)'[^']*'"""
-_FIRST_WORDS = "ALTER|BEGIN|CREATE|DO|DROP|GRANT|REASSIGN|REVOKE|ROLLBACK|SELECT|SET|kubectl"
+_FIRST_WORDS = (
+    "ALTER|BEGIN|CREATE|DO|DROP|GRANT|KILL|REASSIGN|REVOKE|ROLLBACK|SELECT|SET"
+    "|bao|helm|hooks|kubectl|pip|vault"
+)
 _COMMAND_START = rf"(?<=\b[Rr]un )(?:{_FIRST_WORDS})\b"
 _QUOTED_OR_COMMAND = re.compile(rf"{_QUOTED}|(?P<command>{_COMMAND_START})")
 # Each repetition takes memory. A command with more of them fits into no message.

@@ -55,8 +55,8 @@ def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
     if plan.has_step("moved") and facts.instance.client_endpoint:
         database = facts.spec.database
         yield (
-            "the pooler's clients of the previous Tenant stay connected: afterwards, run"
-            f" KILL {database}; and RESUME {database}; on the admin console of every PgBouncer"
+            "the pooler's clients of the previous Tenant stay connected: afterwards, on the admin"
+            f" console of every PgBouncer, run KILL {database}; RESUME {database};"
         )
     if findings.owner:
         yield from _owner_notes(findings.owner, plan)

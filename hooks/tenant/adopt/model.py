@@ -235,6 +235,6 @@ def another_owner(path: str, noun: str) -> str:
     return (
         f"OpenBao path {path} has another owner: {other_clusters.path_caution('it')}. If the"
         f" credential is this {noun}'s, restore its metadata, as in"
-        " docs/operate/credentials.md#ownership-metadata; if no cluster uses it, run"
-        " bao kv metadata delete, which destroys all versions"
+        " docs/operate/credentials.md#ownership-metadata. Deleting the path destroys all"
+        " versions. If no cluster uses it, run bao kv metadata delete"
     )

@@ -166,9 +166,10 @@ def _md5_problem(name: str) -> str:
 
 
 def _scram_fix(name: str) -> str:
+    command = f"SET password_encryption = 'scram-sha-256'; \\password {name}"
     return (
-        f"in psql, run SET password_encryption = 'scram-sha-256' and \\password {name}, then update"
-        " any pooler that stores its hash"
+        "set the password again, and afterwards update any pooler that stores its hash. In psql,"
+        f" run {command}"
     )
 
 

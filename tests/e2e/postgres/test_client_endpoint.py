@@ -274,7 +274,7 @@ def move_tenant(env):
     env.name = f"{database}-next"
     env.make_tenant(database=database, loginRole=database)
     adoption = adopt(env, "--apply=moved")
-    assert f"KILL {database};" in adoption.output
+    assert f"run KILL {database}; RESUME {database};\n" in adoption.output
     env.settle()
     assert env.status().reason == "Ready"
 

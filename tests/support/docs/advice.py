@@ -31,6 +31,7 @@ def psql(server, script, database="postgres", login=None, *, stop_on_error=True)
         capture_output=True,
         text=True,
         check=False,
+        start_new_session=True,  # without a terminal, \password reads from the script
     )
     if done.returncode:
         raise StatementFailed(done.stderr)

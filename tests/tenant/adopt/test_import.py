@@ -17,6 +17,7 @@ from tests.support.accounts.adoption import (
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
+from tests.support.docs.advice import commands_in, psql
 from tests.support.docs.pages import page_with_heading, section
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION
@@ -255,6 +256,17 @@ def test_import_rejects_unsupported_layout(env, statement, problem):
     env.as_superuser(statement)
     output = assert_refused(env, *IMPORT)
     assert problem in output
+
+
+@pytest.mark.exhaustive
+def test_md5_password_is_imported_after_the_advised_command(env):
+    create_unmanaged(env, granted=False)
+    env.as_superuser(f"GRANT hashed TO {{me}}; {MD5}")
+    output = assert_refused(env, *IMPORT)
+    for command in commands_in(output):
+        typed = f"{PASSWORD}\n" * 2 if "\\password" in command else ""
+        psql(env.postgres, f"SET password_encryption = md5;\n{command}\n{typed}")
+    assert_adopted(env, *IMPORT)
 
 
 @pytest.mark.exhaustive
