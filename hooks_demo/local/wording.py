@@ -19,8 +19,8 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.local.fixture import lookup
 
-REVISION = 1
-"""Increase it in a release that rewords failures or warnings. Up to 0.10.4, it was 0."""
+REVISION = 2
+"""Increase it in a release that rewords failures or warnings. It is 0 if a fixture has none."""
 
 _IN_GRACE_TIME = re.compile(
     r"PostgreSQL(Instance|Tenant) \S+ (does not exist|is not Ready|has no database yet)"
