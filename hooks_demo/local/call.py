@@ -19,7 +19,9 @@ from hooks_demo.local.fixture import (
     INGESTION,
     INSTANCE,
     KINDS,
+    LOGIN,
     POSTGRES_CLUSTER,
+    TENANT,
     USED_KINDS,
     Fixture,
     lookup,
@@ -142,10 +144,12 @@ def _prepare(
     # An ExternalSecret or Secret from the original cluster would conflict with the new ones.
     inputs = [each for each in needed.related if not (needed.chain and _is_projection(each))]
     with LocalEnvironment(servers, now, [*inputs, *needed.secrets]) as environment:
-        for obj in _to_provision(needed, is_parent_provisioned=must_provision):
-            _provision(environment, obj, report)
+        queue = list(_to_provision(needed, is_parent_provisioned=must_provision))
         if must_provision:
-            _provision(environment, parent, report)
+            queue.append(parent)
+        for index, obj in enumerate(queue):
+            accounts = (each for each in queue[index:] if each["kind"] in (TENANT, LOGIN))
+            _provision(environment, obj, report, has_history=any(map(was_provisioned, accounts)))
         children, secrets = _children(fixture, environment.cluster, report)
         environment.reset_cluster([parent, *needed.related, *children, *secrets, *needed.secrets])
         environment.inputs = needed.related
@@ -220,9 +224,11 @@ def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:
     return True
 
 
-def _provision(environment: LocalEnvironment, obj: Manifest, report: Report) -> None:
+def _provision(
+    environment: LocalEnvironment, obj: Manifest, report: Report, *, has_history: bool
+) -> None:
     """Provision an object. It keeps its own status if it has one."""
-    result = provision(environment, obj)
+    result = provision(environment, obj, has_history=has_history)
     obj["status"] = (obj if objects.has_status(obj) else result)["status"]
     if was_provisioned(result):
         report(f"provisioned {manifests.title(obj)}")

@@ -5,8 +5,12 @@ from __future__ import annotations
 import json
 from copy import deepcopy
 
+from hooks.core.instance_options import InstanceOptions
+from hooks.core.options import PREFIX, Options
+from hooks.login.spec import LoginOptions
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
+from hooks.tenant.options import TenantOptions
 from hooks_demo.local import objects
 from hooks_demo.local.environment import LocalEnvironment
 from hooks_demo.local.fixture import INGESTION, INSTANCE, LOGIN, TENANT, lookup
@@ -15,6 +19,12 @@ _MAX_SYNCS = 6
 _NOTHING_CREATED = (None, "Pending", "Planned", "Deleting")
 _IN_DRUID = ("Running", "Stopping", "Succeeded", "Failed")
 _KEPT_METADATA = ("name", "namespace", "uid", "generation", "labels", "annotations")
+_OPTIONS: dict[str, type[Options]] = {
+    INSTANCE: InstanceOptions,
+    TENANT: TenantOptions,
+    LOGIN: LoginOptions,
+}
+_ROLE_SETTINGS = f"{PREFIX}role-settings"
 
 
 def was_provisioned(obj: Manifest) -> bool:
@@ -29,8 +39,12 @@ def was_provisioned(obj: Manifest) -> bool:
     return obj["kind"] == INGESTION and bool(_submitted_run(obj))
 
 
-def provision(environment: LocalEnvironment, obj: Manifest) -> Manifest:
-    """Provision an object under its own UID, and return the reconciled copy."""
+def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool) -> Manifest:
+    """Provision an object under its own UID, and return the reconciled copy.
+
+    An invalid annotation holds back a new account, but is only a warning for an existing one. So
+    the copy has none if the object `has_history`: it is, or serves, an account that existed.
+    """
     new = deepcopy({key: value for key, value in obj.items() if key != "status"})
     new["metadata"] = {
         key: value for key, value in new["metadata"].items() if key in _KEPT_METADATA
@@ -47,11 +61,25 @@ def provision(environment: LocalEnvironment, obj: Manifest) -> Manifest:
         new["spec"]["access"] = "ReadOnly"  # the previous list is not recorded
     if secret_name := lookup(status, "credential", "secretRef", "name"):
         new["spec"].setdefault("credential", {})["secretName"] = secret_name
+    if has_history:
+        _remove_invalid_annotations(new)
     result = _converge(environment, new)
+    is_held = has_history and not was_provisioned(result)
+    if is_held and _ROLE_SETTINGS in manifests.annotations(result):
+        # Only the server can tell that a value such as a time zone is invalid.
+        del result["metadata"]["annotations"][_ROLE_SETTINGS]
+        result = _converge(environment, result)
     if "databaseOID" in status and new["spec"].get("extensions") and not objects.is_ready(result):
         # The database existed, although an extension cannot be installed here.
         result = _converge(environment, result | {"spec": new["spec"] | {"extensions": []}})
     return result
+
+
+def _remove_invalid_annotations(obj: Manifest) -> None:
+    for key, value in list(manifests.annotations(obj).items()):
+        alone = {"metadata": {"annotations": {key: value}}}
+        if _OPTIONS[obj["kind"]].of(alone).invalid:
+            del obj["metadata"]["annotations"][key]
 
 
 def _converge(environment: LocalEnvironment, obj: Manifest) -> Manifest:

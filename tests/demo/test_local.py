@@ -127,6 +127,40 @@ def test_edit_of_ready_object_is_reconciled_as_update(servers):
     assert not has_database(servers, "renamed")
 
 
+def annotate(obj, name, value):
+    obj["metadata"].setdefault("annotations", {})[f"database.ddupan.top/{name}"] = value
+
+
+@pytest.mark.variants("exhaustive")
+@pytest.mark.parametrize(
+    ("resource", "name", "value"),
+    [
+        ("tenant", "rotate-every", "monthly"),
+        ("tenant", "rotate-evry", "30d"),
+        ("tenant", "collation", "C"),
+        ("tenant", "role-settings", "TimeZone: Nowhere/Else"),
+        ("login", "secret-keys", "a: *login"),
+    ],
+)
+def test_ready_account_with_an_invalid_annotation_only_warns(servers, resource, name, value):
+    request = request_of(f"{resource}-ready")
+    annotate(request["parent"], name, value)
+    result = run(servers, resource, request)
+    assert reason(result) == "Ready"
+    assert name in manifests.condition(result.response, "Warning")["message"]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("name", "expected"), [("tenant-ready", "Ready"), ("tenant-first-sync", "InstanceNotReady")]
+)
+def test_invalid_policy_of_the_instance_holds_only_a_new_tenant(servers, name, expected):
+    request = request_of(name)
+    annotate(related(request, "PostgreSQLInstance"), "connection-limit", "many")
+    result = run(servers, "tenant", request)
+    assert reason(result) == expected
+
+
 def test_edited_supervisor_is_resubmitted(servers):
     request = request_of("ingestion-ready")
     request["parent"]["spec"]["ingestion"]["nativeSpec"]["spec"]["ioConfig"]["taskCount"] = 3
