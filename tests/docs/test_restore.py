@@ -1,4 +1,4 @@
-"""The documented restores run no batch and no init SQL again."""
+"""The documented restores run no batch and no init SQL again, and refresh no Secret too early."""
 
 from __future__ import annotations
 
@@ -34,6 +34,16 @@ def test_procedure_is_paused_from_before_the_restore_until_before_the_adoption(t
         for pattern in ("hooks pause", restoring, "adopt-id=", "hippo", "hooks resume", "dry run")
     )
     assert pause < restore < annotate < mark < resume < dry_run
+
+
+@pytest.mark.parametrize("title", ["Restore with Velero", "OpenBao is lost or restored"])
+def test_external_secrets_is_stopped_from_before_the_restore_until_after_the_adoption(title):
+    texts = [step.text for step in steps(title)]
+    stop, restore, approve, start = (
+        next(index for index, text in enumerate(texts) if re.search(pattern, text))
+        for pattern in ("--replicas=0", "Restore (the objects|OpenBao)", "--apply", "--replicas=1")
+    )
+    assert stop < restore < approve < start
 
 
 def test_setting_to_commit_is_the_one_that_the_plugin_prints() -> None:

@@ -151,10 +151,8 @@ class Clusters:
         """Follow a procedure, and return its output. No Secret or role changes meanwhile."""
         with self.drill.undisturbed(), secret_history(self.admin, NAMESPACE) as history:
             printed = follow_steps(title, self.in_green, conditions, actions)
-            if (
-                "Repeat the adoption" in steps(title)[-1].text
-                and steps(title)[-1].condition in conditions
-            ):
+            conditional = [step for step in steps(title) if step.condition in conditions]
+            if conditional and "Repeat the adoption" in conditional[-1].text:
                 printed.append(self.in_green(self._last_approval))
         own = [values for name, values in history.items() if self.blue.name in name]
         assert sorted(own, key=str) == sorted(([c] for _, c, _ in self.drill.clients), key=str)

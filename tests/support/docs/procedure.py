@@ -7,14 +7,12 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 
+from docgen.markdown import slug
 from tests.support.docs.pages import fenced, page_with_heading, section
 
 _STEP = re.compile(r"^\d+\. (.*\n(?:(?: .*)?\n)*)", re.M)
 _CONDITION = re.compile(r"\*([^*]+) only\.\* ")
-_ADDITION = re.compile(
-    r"^\*([^*]+) only\.\* Add \[(.+?)\]\S+\sbefore step (\d+), and\s\[(.+?)\]\S+\safter step (\d+)",
-    re.M,
-)
+_SHARED_STEPS = re.compile(r"\*[^*]+ only\.\* Follow \[([^\]]+)\]\(([^)]+)\)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,17 +25,17 @@ class Step:
 
 
 def steps(title: str) -> list[Step]:
-    """Return the numbered steps of a section, with those of the sections that it adds.
+    """Return the numbered steps of a section, with the shared steps that it links.
 
-    A line such as "*X only.* Add [A](...) before step 2, and [B](...) after step 3" adds the steps
-    of the sections A and B, under the condition X unless they have their own.
+    After a step that begins with "*X only.* Follow [A](...)" come the steps of the section A, under
+    the condition X unless they have their own.
     """
     source = section(page_with_heading(title), title).partition("\n#")[0]
-    groups = [[_step(text)] for text in _STEP.findall(source)]
-    for condition, first, before, last, after in _ADDITION.findall(source):
-        groups[int(before) - 1][:0] = _under(condition, first)
-        groups[int(after) - 1] += _under(condition, last)
-    return [step for group in groups for step in group]
+    found = []
+    for text in _STEP.findall(source):
+        step = _step(text)
+        found += [step, *_linked_steps(step)]
+    return found
 
 
 def _step(text: str) -> Step:
@@ -46,8 +44,13 @@ def _step(text: str) -> Step:
     return Step(condition[1] if condition else "", " ".join(text.split()), commands)
 
 
-def _under(condition: str, title: str) -> list[Step]:
-    return [replace(step, condition=step.condition or condition) for step in steps(title)]
+def _linked_steps(step: Step) -> list[Step]:
+    link = _SHARED_STEPS.match(step.text)
+    if not link:
+        return []
+    title, target = link.groups()
+    assert target.endswith(f"#{slug(title)}"), f"the link {title!r} leads to {target}"
+    return [replace(each, condition=each.condition or step.condition) for each in steps(title)]
 
 
 def follow_steps(
