@@ -152,8 +152,8 @@ def test_adding_setting_and_mount_keeps_other_settings(admin: Admin, tmp_path: P
 
 def test_pull_secret_of_the_guide_reaches_the_pods(admin: Admin) -> None:
     login = "reader:" + "p%s \\$'\"" * 20
-    _, prompt, create, *_ = commands("Build the image", INSTALL)
-    (option,) = re.findall(r"`(--set [^`]+)`", section(INSTALL, "Build the image"))
+    prompt, create = commands("Create a pull secret", INSTALL)
+    (option,) = re.findall(r"`(--set [^`]+)`", section(INSTALL, "Install the controller"))
     admin.run("kubectl", "delete", "namespace", "database-hooks", "--ignore-not-found")
     typed = f"{prompt.strip()} <<<{shlex.quote(login)}\n{create}"
     run_shell(admin, f"bash -ec {shlex.quote(typed)}\n{without_the_crds()} {option}")
