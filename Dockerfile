@@ -33,6 +33,7 @@ COPY --from=build /venv /venv
 WORKDIR /app
 COPY --from=build /app/LICENSE .
 COPY --from=build /app/hooks ./hooks
+# With glibc's default of an arena per thread, memory would grow with the number of threads.
 ENV PATH=/venv/bin:$PATH \
     PYTHONDONTWRITEBYTECODE=1 \
     PYTHONUNBUFFERED=1 \

@@ -15,7 +15,8 @@ from hooks_demo.requirements import INTERRUPTED
 from hooks_demo.servers.programs import NotDownloaded, programs
 
 VERSIONS = ("3.13", "3.12", "3.11", "3.14")
-"""Those for which cel-expr-python has wheels. The first is that of the image, and is preferred."""
+"""Those for which cel-expr-python has wheels. The first is that of the image, and is preferred.
+Capping requires-python instead would keep the plugin from installing on a newer Python."""
 
 _NEEDED = "Python 3.11 to 3.14, with its module venv"
 # A free-threaded build, which has a flag, lacks wheels too.

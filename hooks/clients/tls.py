@@ -15,6 +15,8 @@ Trust = Callable[[], ssl.SSLContext]
 def create_tls_context(*, cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
     """Return a TLS context that trusts these CAs, or the system's if none are given.
 
+    Each connection gets a new one, so that a replaced CA file takes effect without a restart.
+
     Raises:
         OSError: the file does not exist or contains no certificate.
     """

@@ -65,6 +65,9 @@ def sentences(*clauses: str) -> str:
     Like any message, the result gets no initial capital and no final full stop. An identifier such
     as spec.loginRole keeps its case. One that looks like a word must not begin a clause unquoted.
     A command that no longer ends the text is put between backticks.
+
+    That happens here, and not in a catalog or a type for messages, because only the code that joins
+    a message knows what comes last. No decision depends on finding a command.
     """
     distinct = list(dict.fromkeys(filter(None, clauses)))
     parts = [*distinct[:1], *map(_capitalized, distinct[1:])]

@@ -13,7 +13,8 @@ POLL_SECONDS = 5.0
 """The interval between reads of a run that is starting or stopping."""
 VISIBILITY_SECONDS = 120.0
 """How long an existing run may be missing from Druid's API: a submission that timed out may be
-waiting for a lock in Druid, and a new Overlord leader may not have loaded its tasks yet."""
+waiting for a lock in Druid, and a new Overlord leader may not have loaded its tasks yet. Acting on
+the first 404 could run a task twice."""
 
 MIN_RETRY_DELAY, MAX_RETRY_DELAY = 5.0, 300.0
 """The bounds of the delay after a transient failure of a write."""

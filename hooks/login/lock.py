@@ -1,4 +1,9 @@
-"""The lock that the logins of one Tenant share, and for which they wait in turn."""
+"""The lock that the logins of one Tenant share, and for which they wait in turn.
+
+They are usually changed together. The wait is limited, because one Tenant's logins could otherwise
+occupy all of Metacontroller's workers. A lock for each login would be faster, but lets them exceed
+max-logins and the owner's connection limit, and grant access that was withdrawn meanwhile.
+"""
 
 from __future__ import annotations
 

@@ -27,7 +27,10 @@ def instance_ready(facts: TenantFacts) -> Verdict[Provision]:
 
 
 def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
-    """The Instance accepts Tenants from this namespace, or the Tenant is already registered."""
+    """The Instance accepts Tenants from this namespace, or the Tenant is already registered.
+
+    Namespaces are listed by name, because a label selector would need permission to read them.
+    """
     instance = facts.on_server.instance
     namespace = facts.spec.account.identity.namespace
     allowed = instance.options.allowed_namespaces

@@ -1,4 +1,8 @@
-"""The schemas that a Tenant declares in its annotation."""
+"""The schemas that a Tenant declares in its annotation.
+
+Each sync reads them in the Tenant's database. The admin role may not connect there, so the
+annotation costs one more login. The registry need not record them, because they are never dropped.
+"""
 
 from __future__ import annotations
 

@@ -58,6 +58,9 @@ def candidate(
 ) -> Credentials | None:
     """Return the Secret's credentials, if they log in and OpenBao has none or older ones.
 
+    A version that is newer than the accepted one is a password change in progress, which the
+    Secret's password would undo.
+
     Args:
         row: the account's row, or that of its predecessor.
         credential: what OpenBao holds.

@@ -57,8 +57,9 @@ class RetireAgain:
 class RevokeCredentials:
     """Replace the password, invalidate all previous ones and disconnect all clients.
 
-    The username stays, so neither pg_hba.conf nor a taken name can prevent this. Every role is
-    retired until its clients are gone, because a session can set its own role's password.
+    The username stays, so neither pg_hba.conf nor a taken name can prevent this, and clients are
+    interrupted anyway. Every role is retired until its clients are gone, because a session can set
+    its own role's password.
     """
 
     role: str

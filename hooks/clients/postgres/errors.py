@@ -5,6 +5,10 @@ role names and addresses. Connection failures have a SQLSTATE too; see `libpq`.
 
 A trigger can raise any SQLSTATE, which then says nothing about the statement or login that fired
 it. The controller calls no stored function, so one in the context of an error reveals a trigger.
+
+An extension's script does call functions, so there the context must name a trigger's function. The
+controller sets no search path in which such a trigger would work, because a team's code could then
+run by accident.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 With its defaults, Druid reports success even if it has rejected every row. Everything here derives
 from status.history, so it outlasts the task in Druid.
+
+Such a batch stays Ready, with a Warning, because a retry would have the same result. The controller
+does not add maxParseExceptions to the user's ingestion spec.
 """
 
 from __future__ import annotations

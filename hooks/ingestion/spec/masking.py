@@ -6,6 +6,9 @@ Druid's own fields are masked by name. In the free-form maps that it passes on t
 key can hold a credential, so only known harmless keys keep their values.
 
 JSON in an SQL statement is scanned, not parsed, so that it is masked even if it is malformed.
+
+A list of secret names would always lag behind those clients. `context` holds Druid's own settings,
+so it is masked by name. Hashes use the unmasked spec.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ offsets of the added ones.
 
 No API returns the offsets, so they are inferred from finished tasks. The conclusion is kept in the
 status until there is evidence against it, because the tasks that show it do not last.
+
+Comparing the old and the new spec would miss a reset, and matching topics against the old pattern
+would run a user's regular expression.
 """
 
 from __future__ import annotations

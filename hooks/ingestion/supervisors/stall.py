@@ -2,6 +2,10 @@
 
 The lag cannot show this. It is 0 if rows are unparseable or the offset lies beyond the end, and it
 stays positive on a quiet topic with transactions.
+
+The object stays Ready, because aborted transactions can cause a false alarm. A warning ends only
+when its cause is seen to be gone, because each new task starts without counts. A few records that
+were thrown away do not verify the input format, because Druid counts tombstones among them.
 """
 
 from __future__ import annotations

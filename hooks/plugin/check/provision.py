@@ -1,4 +1,8 @@
-"""`kubectl hooks check --provision`: create a throwaway Tenant, await Ready, and delete it."""
+"""`kubectl hooks check --provision`: create a throwaway Tenant, await Ready, and delete it.
+
+A real Tenant shows the faults that rules miss. It is deleted only by its UID, because teams can
+imitate a name or a label.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Plan the adoption of a PostgreSQLLogin that has no registry row.
 
 It is new, or its row was deleted with its role, or the server was restored without the registry.
+
+Only a password ties it to a role: one in OpenBao under its UID, or one in its Secret that logs in.
+The role's name proves nothing, because it comes from a team's spec.
 """
 
 from __future__ import annotations

@@ -168,7 +168,11 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         return cursor.fetchall() if cursor.description else []
 
     def prepared(self, query: QueryNoTemplate, values: Values) -> list[TupleRow]:
-        """Run a frequent statement, whose plan lasts until the next ALTER, DROP or ROLLBACK."""
+        """Run a frequent statement, whose plan lasts until the next ALTER, DROP or ROLLBACK.
+
+        psycopg deallocates it then, which costs a new Tenant three round trips. Only its private
+        cache could avoid that, and any release of psycopg may change that cache.
+        """
         self.prepare_threshold = 0
         try:
             return self.rows(query, values)

@@ -2,6 +2,8 @@
 
 An owner can set a verifier with any iteration count, and keep a client that trusts the server busy
 for minutes. So the keys are computed here, and any other verifier fails authentication at once.
+
+Unlike libpq's, this derivation does not normalize Unicode, so passwords must be printable ASCII.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ own statements still run with the pinned path.
 
 A script can resolve names through the default path, which the owner controls. So only the owner may
 have such a session, or the admin role before the owner can log in.
+
+A fixed ordinary path is no alternative: it would overwrite what an earlier script has stored.
 """
 
 from __future__ import annotations

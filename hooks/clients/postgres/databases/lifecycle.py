@@ -123,6 +123,9 @@ class Databases:
         """Create a database from template0, which has no sessions and no local additions.
 
         Connections stay disabled: PUBLIC has CONNECT at first, and a session outlives a REVOKE.
+
+        With template1, CREATE DATABASE would wait for the sessions there, and copy objects that a
+        Tenant cannot drop.
         """
         statement = "CREATE DATABASE {} OWNER {} TEMPLATE template0 ALLOW_CONNECTIONS false"
         self._connection.run_without_timeout(

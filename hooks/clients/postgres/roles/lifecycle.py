@@ -349,7 +349,8 @@ class Roles:
         """Run a statement without exposing the verifier in the server log.
 
         log_statement logs statements and parameters, but neither COPY data nor dynamic SQL in a DO
-        block. An error would quote the failed statement, so the block replaces it.
+        block. An error would quote the failed statement, so the block replaces it. An admin role
+        with only CREATEROLE cannot turn log_statement off.
 
         Pass only one statement: pgaudit logs the whole string for each, and redacts it only for
         CREATE ROLE and ALTER ROLE.

@@ -98,7 +98,10 @@ class Memberships:
 
     @translating("cannot read the role's memberships")
     def disallowed(self, oid: int) -> frozenset[Membership]:
-        """Return a role's direct and indirect memberships that reach beyond its own database."""
+        """Return a role's direct and indirect memberships that reach beyond its own database.
+
+        Others are accepted, because cloud providers grant some to every role.
+        """
         is_foreign_login = _IS_FOREIGN_LOGIN if self._table.has_logins() else "false"
         query = self._compose(_DISALLOWED, is_foreign_login=self._table.compose(is_foreign_login))
         values = {"oid": oid, "roles": _DISALLOWED_ROLES}
