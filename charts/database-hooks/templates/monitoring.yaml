@@ -39,6 +39,9 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "database-hooks.labelsWith" (list . (dict "grafana_dashboard" "1")) | nindent 4 }}
+  annotations:
+    # Flux's postBuild would empty Grafana's variables.
+    kustomize.toolkit.fluxcd.io/substitute: disabled
 data:
   database-hooks.json: |
     {{- include "database-hooks.file" (list . "database-hooks.json") | nindent 4 }}

@@ -12,5 +12,9 @@ configMapGenerator:
     files: [admin-role.sql]
   - name: openbao
     files: [openbao.hcl, prepare.sh, onboard.sh]
+    options:
+      annotations:
+        # Flux's postBuild would empty the scripts' variables.
+        kustomize.toolkit.fluxcd.io/substitute: disabled
 generatorOptions:
   disableNameSuffixHash: true

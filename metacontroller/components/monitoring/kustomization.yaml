@@ -14,6 +14,9 @@ configMapGenerator:
       labels:
         app.kubernetes.io/name: database-hooks
         grafana_dashboard: "1"
+      annotations:
+        # Flux's postBuild would empty Grafana's variables.
+        kustomize.toolkit.fluxcd.io/substitute: disabled
 patches:
   - path: networkpolicy.yaml
     target:
