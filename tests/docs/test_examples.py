@@ -8,10 +8,12 @@ import pytest
 from hooks.settings import SETTINGS
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import (
+    GITOPS,
     PREREQUISITES,
     TRY,
     commands,
     label,
+    links,
     pages,
     split_commands,
     sql_blocks,
@@ -27,6 +29,7 @@ from tests.support.manifests.files import (
 )
 
 EXAMPLES = ROOT / "examples"
+FLEET = EXAMPLES / "gitops"
 OURS = {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 OURS |= {"DruidIngestion", "PostgresCluster"}
 
@@ -52,10 +55,18 @@ def test_examples_match_crd_schemas(page: Path) -> None:
 
 
 def test_example_files_match_crd_schemas() -> None:
-    files = (EXAMPLES / name for name in ("instance.yaml", "orders.yaml", "try/instance.yaml"))
+    names = ("instance.yaml", "orders.yaml", "try/instance.yaml", "gitops/instances/shared.yaml")
+    files = (EXAMPLES / name for name in names)
     ours = [each for each in load(*files) if each["kind"] in OURS]
     found = [problems(each) + unknown_fields(each, schema(each["kind"])) for each in ours]
-    assert found == [[], [], []]
+    assert found == [[], [], [], []]
+
+
+@pytest.mark.parametrize("file", sorted(FLEET.rglob("*.yaml")), ids=label)
+def test_gitops_example_is_linked_and_has_its_path_and_manifests(file: Path) -> None:
+    assert f"../../{label(file)}" in links(GITOPS)
+    assert file.read_text().startswith(f"# {file.relative_to(FLEET)}\n")
+    assert [each for each in load(file) if not {"apiVersion", "kind"} <= each.keys()] == []
 
 
 def test_trial_uses_prerequisites_and_admin_role_of_installation() -> None:

@@ -12,7 +12,7 @@ from hooks.initsql.hooks import InitSqlHooks
 from hooks.instance.hooks import InstanceHooks
 from hooks.login.hooks import LoginHooks
 from hooks.tenant.hooks import TenantHooks
-from tests.support.docs.pages import pages, text
+from tests.support.docs.pages import ROOT, pages, text
 from tests.support.manifests.contracts import CONTRACTS
 from tests.support.manifests.files import BASE, COMPONENTS, Manifest, load
 
@@ -122,6 +122,7 @@ def test_controller_has_expected_parent_and_resync_settings(name: str) -> None:
 @pytest.mark.parametrize("name", [TENANTS, LOGINS])
 def test_resync_period_is_no_shorter_than_the_recommended_cache_flush_interval(name):
     manual = "".join(map(text, pages()))
+    manual += "".join(map(text, (ROOT / "examples").rglob("*.yaml")))
     (hours,) = set(re.findall(r"--cache-flush-interval=(\d+)h", manual))
     assert CONTROLLERS[name]["spec"]["resyncPeriodSeconds"] >= int(hours) * 3600
 

@@ -55,7 +55,7 @@ def test_commands_for_a_mirror_name_the_python_of_the_image() -> None:
 
 def test_images_of_the_examples_name_their_registry() -> None:
     texts = "".join(path.read_text() for path in (ROOT / "examples").rglob("*.yaml"))
-    images = re.findall(r"\bimage: (\S+)", texts)
+    images = re.findall(r"\bimage: (?:\{repository: )?(\S+)", texts)
     assert images
     assert [each for each in images if not re.match(r"[\w-]+\.[\w.-]+/", each)] == []
 

@@ -31,8 +31,10 @@ class Guide:
     fleet: Repository
 
     def manifest(self, path: str) -> str:
-        """Return the YAML block with this path in its first line."""
-        (text,) = (b.text for b in blocks(GITOPS, "yaml") if b.text.startswith(f"# {path}\n"))
+        """Return the example or the guide's YAML block that has this path in its first line."""
+        texts = [file.read_text() for file in (ROOT / "examples" / "gitops").rglob("*.yaml")]
+        texts += [block.text for block in blocks(GITOPS, "yaml")]
+        (text,) = (each for each in texts if each.startswith(f"# {path}\n"))
         postgres, openbao = self.installation.postgres, self.installation.openbao
         replacements = {
             "https://git.example.internal/database-hooks": self.product.url,
