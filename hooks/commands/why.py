@@ -146,14 +146,21 @@ def _commands(
     """Return the commands to run next, and the page to read."""
     if finalizers.waits_only_for_others(manifest):
         return (_describe_command(kind, manifest), finalizers.PAGE)
+    check = (messages.RUN_CHECK,) if _awaits_first_sync(kind, manifest, why) else ()
     trigger = _trigger_sync(kind, manifest, why)
     if why.ready.status == "True":
-        return trigger
+        return (*check, *trigger)
     # Nothing is in progress yet, so the usual advice to watch would not help.
     is_waiting = why.needs_sync and why.ready.status == "Unknown"
     usual = () if is_waiting else kind.next_steps(manifest, why, controller_namespace)
-    steps = why.commands or usual
-    return (*steps, *trigger, *why.pages, _page(kind, why))
+    steps = (each for each in why.commands or usual if each not in check)
+    return (*check, *steps, *trigger, *why.pages, _page(kind, why))
+
+
+def _awaits_first_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> bool:
+    """Return whether a status is missing. If Metacontroller is down, no other advice helps."""
+    needs_no_sync = kind is CLUSTER and why.ready.reason in (NOT_CALLED, DEFERRED_TO_OPERATOR)
+    return not (needs_no_sync or kind.ready(manifest).get("reason"))
 
 
 def _trigger_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> tuple[str, ...]:

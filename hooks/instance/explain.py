@@ -66,10 +66,12 @@ def next_steps(instance: Manifest, why: Diagnosis, controller_namespace: str) ->
     elif manifests.deleting(instance):
         yield f"kubectl get pgtenant -A --field-selector spec.instanceRef={name}"
         yield f"kubectl get pglogin -A --field-selector status.instance={name}"
+    elif remedy is Remedy.INSPECT_SERVER:
+        host, port = _address(instance)
+        yield f"pg_isready -h {host} -p {port}  # is the server running?"
     elif remedy is Remedy.INSPECT_CERTIFICATE:
-        endpoint = endpoint_of(instance)
-        where = endpoint.host if endpoint.follows_host else endpoint.hostaddr
-        yield f"openssl s_client -starttls postgres -connect {where}:{endpoint.port} -showcerts"
+        host, port = _address(instance)
+        yield f"openssl s_client -starttls postgres -connect {host}:{port} -showcerts"
     elif remedy is Remedy.REPLACE_CREDENTIALS:
         credentials = spec["adminCredentialRef"]
         keys = (
@@ -79,6 +81,12 @@ def next_steps(instance: Manifest, why: Diagnosis, controller_namespace: str) ->
         yield from diagnosis.replace_credentials(controller_namespace, credentials["name"], *keys)
     else:
         yield f"kubectl describe pginstance {name}"
+
+
+def _address(instance: Manifest) -> tuple[str, int]:
+    endpoint = endpoint_of(instance)
+    host = endpoint.host if endpoint.follows_host else endpoint.hostaddr
+    return host, endpoint.port
 
 
 KIND = ExplainedKind("PostgreSQLInstance", "pginstance", INSTANCES, next_steps, namespaced=False)

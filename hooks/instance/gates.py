@@ -65,7 +65,7 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
     endpoint = facts.spec.endpoint
     if isinstance(certificate, EffectError):
         failed = Wait.on(certificate, reason=_connection_failure_reason(certificate))
-        return replace(failed, remedy=Remedy.INSPECT_CERTIFICATE)
+        return replace(failed, remedy=certificate.remedy or Remedy.INSPECT_CERTIFICATE)
     if endpoint.ssl_mode != "verify-full" or certificate is None:
         return Met()
     missing = _names_missing_from_certificate(certificate, endpoint.host, endpoint.hostaddr)

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from hooks.core.conditions import READY
+from hooks.core.messages import PLUGIN
 from hooks.core.report import HANDLED_SYNC_REQUEST, SYNC_REQUEST
 from hooks.plugin import objects
 from hooks.plugin.kubectl import Failure, Kubectl
@@ -39,11 +40,21 @@ class Result:
         reported = f"{ready['reason']}: {ready.get('message')}" if ready else "no status"
         if self.state == "synced":
             return None if ready.get("status") == "True" else reported
-        older = "" if _echo(self.manifest) else ", or too old to report syncs"
+        if ready:
+            older = "" if _echo(self.manifest) else ", or too old to report syncs"
+            causes = (
+                f"The last status is {reported}. If that does not explain it, Metacontroller is"
+                f" down, or the controller is paused, busy or unreachable{older}. A sync also waits"
+                " while the vault cannot be read"
+            )
+        else:
+            causes = (
+                "The object has no status, so Metacontroller is down, or the controller is paused,"
+                " busy or unreachable"
+            )
         return (
-            f"timed out before a sync reached a result. The last status is {reported}. If that does"
-            f" not explain it, the controller is paused, busy or unreachable{older}. A sync also"
-            " waits while the vault cannot be read"
+            f"timed out before a sync reached a result. {causes}. To find the cause, an"
+            f" administrator can run {PLUGIN} check"
         )
 
 

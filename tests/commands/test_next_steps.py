@@ -147,6 +147,22 @@ def test_fixed_failure_shows_pending_action_and_resync_command() -> None:
     assert "  kubectl hooks sync pgtenant/orders -n team-a\n" in shown
 
 
+@pytest.mark.parametrize(
+    ("kind", "found", "status", "reason", "needs_check"),
+    [
+        (why.LOGIN, login(), "Unknown", "NotCalled", True),
+        (why.INSTANCE, instance(), "True", "Ready", True),
+        (why.INGESTION, ingestion(), "False", "InvalidSpec", True),
+        (why.CLUSTER, cluster(), "Unknown", "NotCalled", False),
+        (why.CLUSTER, ENABLED, "Unknown", gates.DEFERRED_TO_OPERATOR, False),
+    ],
+)
+def test_missing_status_suggests_check_first(kind, found, status, reason, needs_check):
+    diagnosis = Diagnosis(Condition(READY, status, reason, ""))
+    shown = why.text(kind, found | {"status": {}}, diagnosis, HOME)
+    assert ("Next:\n  kubectl hooks check " in shown) == needs_check
+
+
 def test_deleting_instance_suggests_listing_tenants_and_logins() -> None:
     going = instance(metadata={"deletionTimestamp": EARLIER})
     assert list(steps(why.INSTANCE, going, "Reconciling", "")) == [

@@ -20,8 +20,10 @@ from hooks.shared.manifests import Manifest
 from hooks.tenant.gates import PROVISIONING_GATES
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
+from metalocal.processes import free_port
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment, set_policy
+from tests.support.builders import merged
 from tests.support.docs.manual import Manual
 from tests.support.server.process import restored_logging, run_why
 
@@ -193,6 +195,20 @@ def test_why_shows_failed_gate_cause_and_next_command(
     assert f"-> {gate} Needed: " in shown
     assert expected in shown
     assert f"Next: {command}" in shown
+
+
+@pytest.mark.parametrize("mode", ["verify-full", "require", "disable"])
+def test_stopped_server_is_suspected_first(env, mode):
+    port = free_port()
+    endpoint = {"port": port, "sslMode": mode}
+    shown = explained(env, merged(env.get(INSTANCES, "shared"), {"spec": {"endpoint": endpoint}}))
+    assert "no connection. Check that the server is running." in shown
+    assert f"Next: pg_isready -h {env.postgres.hostaddr} -p {port} " in shown
+
+
+def test_tenant_without_a_status_needs_check_before_sync(env):
+    shown = explained(env, env.make_tenant())
+    assert "Next: kubectl hooks check # for an administrator kubectl hooks sync" in shown
 
 
 def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment) -> None:

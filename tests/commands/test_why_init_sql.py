@@ -95,7 +95,8 @@ def test_sql_that_no_sync_has_seen_shows_how_to_sync(env, server):
     env.request_sql(SQL)
     shown = explained(env)
     assert "Reconciling: a sync is needed, which starts with: creating a Job" in shown
-    assert f"Next: kubectl -n {TEAM} annotate postgrescluster {HIPPO} sync-requested-at=" in shown
+    sync = f"kubectl -n {TEAM} annotate postgrescluster {HIPPO} sync-requested-at="
+    assert f"Next: kubectl hooks check # for an administrator {sync}" in shown
 
 
 @pytest.mark.exhaustive

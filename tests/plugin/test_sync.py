@@ -70,3 +70,11 @@ def test_timeout_suspects_an_older_controller_only_without_any_echo(echoed, may_
     problem = sync.problem(Result("timed out", login("ours", echoed)))
     assert problem.startswith("timed out")
     assert ("too old" in problem) == may_be_old
+
+
+@pytest.mark.parametrize(("manifest", "may_be_vault"), [(login("ours"), True), ({}, False)])
+def test_timeout_names_metacontroller_and_the_vault_only_with_a_status(manifest, may_be_vault):
+    problem = sync.problem(Result("timed out", manifest))
+    assert "Metacontroller is down" in problem
+    assert ("vault" in problem) == may_be_vault
+    assert problem.endswith("run kubectl hooks check")

@@ -20,7 +20,7 @@ from typing import cast
 from hooks.clients.postgres.errors import SYSTEM, Meaning
 from hooks.clients.postgres.values import CertificateNames, Endpoint
 from hooks.core.deadline import Deadline
-from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
+from hooks.core.errors import EffectError, Misconfigured, Refused, Remedy, Unavailable
 
 _SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 _SHUTDOWN_SECONDS = 0.5
@@ -37,8 +37,8 @@ _NO_ROOT = Meaning(
 NO_CONNECTION = Meaning(
     Unavailable,
     "no connection",
-    "check hostaddr and port in spec.endpoint, and whether a firewall or NetworkPolicy is in"
-    " between",
+    "check that the server is running. If it is, check hostaddr and port in spec.endpoint, and"
+    " whether a firewall or NetworkPolicy is in between",
 )
 
 # OpenSSL's verification results X509_V_ERR_CERT_NOT_YET_VALID and _HAS_EXPIRED.
@@ -130,7 +130,8 @@ def _ask_for_tls(plain: socket.socket, seconds: float) -> None:
     if reply == b"N":
         raise Refused(SYSTEM, "the server does not offer TLS", fix="turn ssl on there")
     if reply != b"S":
-        raise Unavailable(SYSTEM, "no PostgreSQL server that is ready answers there")
+        problem = "no PostgreSQL server that is ready answers there"
+        raise Unavailable(SYSTEM, problem, remedy=Remedy.INSPECT_SERVER)
 
 
 def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectError:
@@ -138,13 +139,14 @@ def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectErro
         case ssl.SSLCertVerificationError():
             return _not_verified(error.verify_code, context).error()
         case TimeoutError():
-            return Unavailable(SYSTEM, "no answer in time while connecting")
+            problem = "no answer in time while connecting"
+            return Unavailable(SYSTEM, problem, remedy=Remedy.INSPECT_SERVER)
         case ssl.SSLEOFError() | ssl.SSLZeroReturnError():
             return Unavailable(SYSTEM, "the server ended the TLS handshake")
         case ssl.SSLError():
             return Refused(SYSTEM, "the TLS handshake failed")
         case OSError():
-            return NO_CONNECTION.error()
+            return NO_CONNECTION.error(remedy=Remedy.INSPECT_SERVER)
         case _:
             return Misconfigured(SYSTEM, "the host is not a name that TLS can ask for")
 

@@ -297,7 +297,7 @@ def _explain_lost_connection(
         try:
             names = certificate.read(endpoint, deadline, ca_file=ca_file)
         except EffectError as error:
-            error.remedy = Remedy.INSPECT_CERTIFICATE
+            error.remedy = error.remedy or Remedy.INSPECT_CERTIFICATE
             return error
         if endpoint.ssl_mode == "verify-full" and not names.covers_host:
             return Refused(
@@ -306,6 +306,6 @@ def _explain_lost_connection(
                 remedy=Remedy.INSPECT_CERTIFICATE,
             )
     if not failure.encrypted:
-        return certificate.NO_CONNECTION.error()
+        return certificate.NO_CONNECTION.error(remedy=Remedy.INSPECT_SERVER)
     problem = "the server closed the connection during the login"
     return Unavailable(SYSTEM, problem, fix="see the server's log")

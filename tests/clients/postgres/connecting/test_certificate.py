@@ -230,8 +230,8 @@ def test_closed_port_is_unavailable(env: ServerEnvironment) -> None:
     unreachable = Unavailable(
         "PostgreSQL",
         "no connection",
-        fix="check hostaddr and port in spec.endpoint, and whether a firewall or NetworkPolicy is"
-        " in between",
+        fix="check that the server is running. If it is, check hostaddr and port in spec.endpoint,"
+        " and whether a firewall or NetworkPolicy is in between",
     )
     assert error_of(lambda: env.bind().certificate(endpoint)) == unreachable
     assert error_of(lambda: env.bind().log_in(endpoint, env.login)) == unreachable
