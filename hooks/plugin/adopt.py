@@ -17,7 +17,7 @@ from hooks.core.conditions import READY
 from hooks.core.text import printable
 from hooks.plugin import adopt_targets, controller, external_secrets, objects, sync_requests
 from hooks.plugin.adopt_targets import Targets
-from hooks.plugin.kubectl import Failure, Kubectl, Usage
+from hooks.plugin.kubectl import MISROUTED, UPGRADE, Failure, Kubectl, Usage
 from hooks.plugin.objects import INSTANCE, LOGIN, TENANT, Reference
 from hooks.plugin.report import report
 from hooks.plugin.sync_requests import Result
@@ -31,6 +31,8 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     targets = adopt_targets.resolve(kubectl, arguments)
     approved = set(map(str.strip, arguments.apply.split(","))) - {""}
     _check_approval(targets, arguments, approved)
+    if approved and kubectl.misroutes_raw:
+        _check_no_deletion(kubectl, targets)
     pod = controller.find(kubectl, arguments.controller_namespace)
     code = 0
     documents = []
@@ -59,6 +61,13 @@ def _check_approval(targets: Targets, arguments: argparse.Namespace, approved: s
     needs_one_tenant = approved & adopt_text.SINGLE_STEPS or arguments.password_stdin
     if is_bulk and needs_one_tenant:
         raise Usage(adopt_text.NAME_ONE_TENANT)
+
+
+def _check_no_deletion(kubectl: Kubectl, targets: Targets) -> None:
+    """Raise Failure if the adoption would have to delete a restored ExternalSecret."""
+    if external_secrets.has_restored(kubectl, adopt_targets.accounts(kubectl, targets)):
+        problem = f"a restored ExternalSecret cannot be deleted: {MISROUTED}"
+        raise Failure(messages.sentences(problem, "nothing was changed", UPGRADE))
 
 
 def _run_in_pod(

@@ -46,6 +46,24 @@ def resolve(kubectl: Kubectl, arguments: Namespace) -> Targets:
     return Targets(tenants=_tenants(kubectl, selected))
 
 
+def accounts(kubectl: Kubectl, targets: Targets) -> list[Manifest]:
+    """Read the Tenants that the targets cover, and their logins."""
+    resources = f"{TENANT.resource},{LOGIN.resource}"
+    if targets.instance:
+        listed = kubectl.get(resources, "--all-namespaces")
+        covered = {
+            _tenant(each)
+            for each in listed
+            if manifests.spec_text(each, "instanceRef") == targets.instance
+        }
+    else:
+        covered = set(targets.tenants)
+        listed = []
+        for namespace in {each.partition("/")[0] for each in covered}:
+            listed += kubectl.get(resources, f"--namespace={namespace}")
+    return [each for each in listed if covered & {_tenant(each), manifests.namespace(each)}]
+
+
 def _tenants(kubectl: Kubectl, selected: Selection) -> tuple[str, ...]:
     named = selected.named
     is_narrowed = selected.selector or LOGIN in (*selected.kinds, *(each.kind for each in named))

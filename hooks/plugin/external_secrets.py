@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection
 
+from hooks.commands import secret_facts
 from hooks.plugin import objects
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.plugin.objects import Reference
 from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 
 KIND = "ExternalSecret"
 _API_VERSION = "external-secrets.io/v1"
@@ -27,6 +28,18 @@ def is_stopped(kubectl: Kubectl) -> bool:
     return any(each["spec"]["replicas"] == 0 for each in deployments)
 
 
+def has_restored(kubectl: Kubectl, accounts: Collection[Manifest]) -> bool:
+    """Return whether the ExternalSecret of one of these Tenants and logins has lost its owner."""
+    children = [
+        Reference(KIND, manifests.namespace(each), secret_facts.child_name(each), "")
+        for each in accounts
+    ]
+    if not children:
+        return False
+    existing = kubectl.get("--filename=-", stdin=objects.as_input(children, _API_VERSION))
+    return any(manifests.controller_uid(each) is None for each in existing)
+
+
 def orphan(kubectl: Kubectl, child: Reference) -> None:
     """Delete exactly this ExternalSecret, and keep its Secret.
 
@@ -36,8 +49,7 @@ def orphan(kubectl: Kubectl, child: Reference) -> None:
     options = {"propagationPolicy": "Orphan", "preconditions": {"uid": child.uid}}
     try:
         # The server reads the query instead if the body is lost.
-        raw = f"--raw={path}?propagationPolicy=Orphan"
-        kubectl.run("delete", raw, "--filename=-", stdin=json.dumps(options))
+        kubectl.raw("delete", f"{path}?propagationPolicy=Orphan", options)
     except Failure:
         if objects.read(kubectl, [child], _API_VERSION):
             raise

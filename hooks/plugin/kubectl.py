@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import subprocess
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from urllib.parse import quote
 
@@ -25,6 +27,15 @@ _ALWAYS_INTERACTIVE = (
     "the credential plugin in your kubeconfig has interactiveMode: Always, but kubectl's input is a"
     " pipe here: change it to IfAvailable"
 )
+_SERVER_WITH_PATH = re.compile(r"://[^/]+/+[^/]")
+_RAW_KEEPS_PATH = (1, 34)
+"""The first kubectl that sends `--raw` below the server's path: kubernetes/kubectl#1676."""
+
+MISROUTED = (
+    "the server in your kubeconfig has a path, which kubectl before 1.34 omits from this request,"
+    " so it could reach another cluster"
+)
+UPGRADE = "use kubectl 1.34 or later, or a context whose server has no path"
 
 
 class Failure(Exception):
@@ -40,7 +51,7 @@ def is_forbidden(errors: str) -> bool:
     return "(Forbidden)" in errors or " is forbidden: " in errors
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Kubectl:
     """kubectl, with the options that select the cluster and the user.
 
@@ -78,10 +89,41 @@ class Kubectl:
         document = json.loads(printed) if printed.strip() else {"items": []}
         return list(document.get("items", [document]))
 
+    def raw(self, verb: str, path: str, body: Manifest | None = None) -> str:
+        """Send a request for which kubectl has no flags. Callers first check `misroutes_raw`."""
+        if self.misroutes_raw:
+            raise Failure(f"cannot {verb} {path}: {MISROUTED}; {UPGRADE}")
+        if body is None:
+            return self.run(verb, f"--raw={path}")
+        return self.run(verb, f"--raw={path}", "--filename=-", stdin=json.dumps(body))
+
+    @cached_property
+    def misroutes_raw(self) -> bool:
+        """Whether `--raw` would reach the root of a gateway such as Rancher, and not the cluster.
+
+        Finding out sends no request. A kubectl of an unknown version counts as an old one.
+        """
+        if not _SERVER_WITH_PATH.search(self._server()):
+            return False
+        client = json.loads(self.run("version", "--client", "--output=json"))["clientVersion"]
+        version = re.match(r"v(\d+)\.(\d+)", client["gitVersion"])
+        return version is None or tuple(map(int, version.groups())) < _RAW_KEEPS_PATH
+
+    def _server(self) -> str:
+        """Return the URL in the kubeconfig; empty if there is none, as in a Pod."""
+        # With --minify, a missing kubeconfig would be an error like any other.
+        config = json.loads(self.run("config", "view", "--output=json"))
+        options = dict(each.split("=", 1) for each in self.options)
+        contexts = {each["name"]: each["context"] for each in config.get("contexts") or ()}
+        clusters = {each["name"]: each["cluster"] for each in config.get("clusters") or ()}
+        context = contexts.get(options.get("--context") or config.get("current-context"), {})
+        return str(clusters.get(context.get("cluster"), {}).get("server", ""))
+
     def pods(self, namespace: str) -> list[Manifest]:
         """List a namespace's Pods. For thousands, `get` would spend seconds on formatting them."""
-        path = f"/api/v1/namespaces/{quote(namespace, safe='')}/pods"
-        printed = self.run("get", f"--raw={path}")
+        if self.misroutes_raw:
+            return self.get("pods", f"--namespace={namespace}")
+        printed = self.raw("get", f"/api/v1/namespaces/{quote(namespace, safe='')}/pods")
         try:
             return list(json.loads(printed)["items"] or ())
         except (ValueError, KeyError):

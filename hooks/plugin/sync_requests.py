@@ -96,15 +96,27 @@ def _echo(manifest: Manifest) -> str | None:
 
 def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:
     """Raise Failure if the API server would drop the echo. Any user can read its schemas."""
-    document = json.loads(kubectl.run("get", f"--raw=/openapi/v3/apis/{objects.API_VERSION}"))
+    if kind := next(_without_echo(kubectl, kinds), None):
+        raise Failure(
+            f"the CRD of {kind} is too old, and lacks status.{HANDLED_SYNC_REQUEST}: upgrade"
+            " the CRDs and the controller, as in docs/operate/upgrade.md"
+        )
+
+
+def _without_echo(kubectl: Kubectl, kinds: Collection[str]) -> Iterator[str]:
+    if kubectl.misroutes_raw:
+        options = f"--api-version={objects.API_VERSION}", "--recursive"
+        for kind in sorted(kinds):
+            fields = kubectl.run("explain", f"{kind.lower()}.status", *options)
+            if HANDLED_SYNC_REQUEST not in fields.split():
+                yield kind
+        return
+    document = json.loads(kubectl.raw("get", f"/openapi/v3/apis/{objects.API_VERSION}"))
     for name, schema in document["components"]["schemas"].items():
         kind = name.rpartition(".")[2]
         status = schema.get("properties", {}).get("status", {})
         if kind in kinds and HANDLED_SYNC_REQUEST not in status.get("properties", ()):
-            raise Failure(
-                f"the CRD of {kind} is too old, and lacks status.{HANDLED_SYNC_REQUEST}: upgrade"
-                " the CRDs and the controller, as in docs/operate/upgrade.md"
-            )
+            yield kind
 
 
 def trigger(kubectl: Kubectl, references: Collection[Reference]) -> str:

@@ -31,6 +31,7 @@ from tests.support.docs.pages import ROOT
 from tests.support.kubernetes import SimulatedApi
 
 DEPLOYMENT = ApiKind("apps/v1", "Deployment", "deployments", namespaced=True)
+GATEWAY = "https://rancher.example/k8s/clusters/c-team"
 _CRDS = kubernetes_yaml.read((ROOT / "tests/support/cluster/metacontroller-crds.yaml").read_bytes())
 _DEPLOYMENT = yaml.safe_load((ROOT / "metacontroller/base/deployment.yaml").read_text())
 _CONTROLLERS = {manifests.name(each).partition(".")[0]: each for each in controllers()}
@@ -51,6 +52,8 @@ class SimulatedKubectl:
         before: what happens just before a subcommand, by its name.
         forbidden: the subcommands and plurals for which the user has no permission.
         namespace: that of the context.
+        servers: the URLs in the kubeconfig by their contexts, of which "current" is selected.
+        version: that of kubectl.
     """
 
     def __init__(self, cluster: MemoryCluster) -> None:
@@ -62,6 +65,8 @@ class SimulatedKubectl:
         self.before: dict[str, Callable[[], object]] = {}
         self.forbidden: set[str] = set()
         self.namespace = "default"
+        self.servers = {"current": "https://api.example"}
+        self.version = "v1.33.4"
 
     def plugin(self, line: str) -> Outcome:
         """Run `kubectl hooks` with these arguments."""
@@ -94,8 +99,10 @@ class SimulatedKubectl:
             self._authorize(verb)
             if verb == "exec":
                 code, printed = self.hooks(list(args[args.index("--") + 4 :]))
-            elif verb == "config":
+            elif verb == "config" and "minify" in options:
                 code, printed = 0, self.namespace
+            elif verb == "explain":
+                code, printed = 0, self._explain(*words)
             else:
                 printed = json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
                 code = 0
@@ -105,6 +112,24 @@ class SimulatedKubectl:
             print(printed, end="")  # noqa: T201  the inherited stream
         errors = f"command terminated with exit code {code}" if code else ""
         return _completed(args, code, printed, errors, stderr)
+
+    def schemas(self):
+        """Return the schema of each CRD by its kind."""
+        specs = (each["spec"] for each in self.crds)
+        return {s["names"]["kind"]: s["versions"][0]["schema"]["openAPIV3Schema"] for s in specs}
+
+    def _explain(self, path):
+        type_, field = path.split(".")
+        return "\n".join(self.schemas()[self._kind(type_).kind]["properties"][field]["properties"])
+
+    def _config(self, _words, _options, _stdin):
+        contexts = [{"name": name, "context": {"cluster": u}} for name, u in self.servers.items()]
+        clusters = [{"name": url, "cluster": {"server": url}} for url in self.servers.values()]
+        lists = {"contexts": contexts or None, "clusters": clusters or None}
+        return lists | {"current-context": "current"}
+
+    def _version(self, _words, _options, _stdin):
+        return {"clientVersion": {"gitVersion": self.version}}
 
     def _auth(self, _words, _options, _stdin):
         self._authorize("exec")
@@ -146,11 +171,7 @@ class SimulatedKubectl:
             *_, namespace, plural = options["raw"].split("/")
             return {"items": self._select([plural], {"namespace": namespace})}
         if "raw" in options:
-            specs = (each["spec"] for each in self.crds)
-            schemas = {
-                s["names"]["kind"]: s["versions"][0]["schema"]["openAPIV3Schema"] for s in specs
-            }
-            return {"components": {"schemas": schemas}}
+            return {"components": {"schemas": self.schemas()}}
         labels = {tuple(each.split("=")) for each in options.get("selector", "").split(",") if each}
         found = filter(None, self._select(words, options, stdin))
         labelled = (e for e in found if labels <= e["metadata"].get("labels", {}).items())

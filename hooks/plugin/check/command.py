@@ -23,7 +23,7 @@ from hooks.plugin.check.cluster import BoundedKubectl
 from hooks.plugin.check.installation import Outcome
 from hooks.plugin.check.provision import Trial
 from hooks.plugin.controller import Controller
-from hooks.plugin.kubectl import Kubectl, Usage
+from hooks.plugin.kubectl import MISROUTED, UPGRADE, Kubectl, Usage
 
 _LABELS = {"passed": "ok", "warning": "warning", "failed": "FAILED", "not checked": "not checked"}
 
@@ -101,7 +101,7 @@ def _instance(word: str) -> names.Named:
 
 
 def _obstacle(kubectl: Kubectl, instance: names.Named, outcome: Outcome) -> Result | None:
-    """Return why no Tenant of this Instance can become Ready, if that is known already."""
+    """Return why a Tenant of this Instance cannot become Ready or be deleted, if that is known."""
     if not outcome.has_postgresql:
         fix = "see docs/operate/operations.md#components"
         return failed(PROVISION, "the controller's settings turn Tenants off", fix)
@@ -109,6 +109,8 @@ def _obstacle(kubectl: Kubectl, instance: names.Named, outcome: Outcome) -> Resu
         return failed(
             PROVISION, f"there is no {instance}", f"run {kubectl.command('get', 'pginstance')}"
         )
+    if kubectl.misroutes_raw:
+        return failed(PROVISION, f"a Tenant could not be deleted again: {MISROUTED}", UPGRADE)
     return None
 
 

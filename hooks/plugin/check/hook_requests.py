@@ -179,9 +179,13 @@ def _is_instances(rule: Manifest) -> bool:
 
 def _list(kubectl: Kubectl, rule: Manifest, limit: int = 0) -> list[Manifest]:
     selector = workload.selector({"spec": {"selector": rule.get("labelSelector", {})}})
+    if kubectl.misroutes_raw:
+        group, _, version = rule["apiVersion"].rpartition("/")
+        options = "--all-namespaces", f"--selector={selector}", "--show-managed-fields"
+        return kubectl.get(f"{rule['resource']}.{version}.{group}", *options)
     query = urlencode({"labelSelector": selector, "limit": limit})
-    path = f"--raw=/apis/{rule['apiVersion']}/{rule['resource']}?{query}"
-    return list(json.loads(kubectl.run("get", path))["items"])
+    path = f"/apis/{rule['apiVersion']}/{rule['resource']}?{query}"
+    return list(json.loads(kubectl.raw("get", path))["items"])
 
 
 def _events(kubectl: Kubectl, rules: Sequence[Manifest]) -> Iterator[Manifest]:

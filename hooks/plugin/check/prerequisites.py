@@ -84,13 +84,21 @@ def kubernetes(kubectl: Kubectl) -> tuple[Result, bool]:
     name = results.KUBERNETES
     try:
         cluster.log_in(kubectl)
-        text = json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"]
+        text = _server_version(kubectl)
     except Failure as error:
         fix = "check your kubeconfig, its context and your credentials"
         return failed(name, cluster.cause(error), fix), False
     if _version(text) < _OLDEST_KUBERNETES:
         return failed(name, f"{text} is too old", upgrade(_OLDEST_KUBERNETES)), True
     return passed(name, text), True
+
+
+def _server_version(kubectl: Kubectl) -> str:
+    if kubectl.misroutes_raw:
+        version = json.loads(kubectl.run("version", "--output=json"))["serverVersion"]
+    else:
+        version = json.loads(kubectl.raw("get", "/version"))
+    return str(version["gitVersion"])
 
 
 def check(kubectl: Kubectl, dependency: Dependency, needs: Needs) -> Checked:

@@ -147,16 +147,13 @@ class Trial:
         tenant = Reference.of(manifest)
         waiter = Waiter(self.seconds)
         path = f"/apis/{objects.API_VERSION}/namespaces/{tenant.namespace}/postgresqltenants"
-        options = json.dumps(
-            {"propagationPolicy": "Background", "preconditions": {"uid": tenant.uid}}
-        )
+        options = {"propagationPolicy": "Background", "preconditions": {"uid": tenant.uid}}
         is_deleting = False
         error = ""
         for _ in waiter.polls():
             try:
                 if not is_deleting:
-                    raw = f"--raw={path}/{tenant.name}"
-                    self.kubectl.run("delete", raw, "--filename=-", stdin=options)
+                    self.kubectl.raw("delete", f"{path}/{tenant.name}", options)
                     is_deleting = True
             except Failure as refusal:  # also if the Tenant is gone, or another has its name
                 error = cluster.cause(refusal)

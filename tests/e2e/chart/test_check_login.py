@@ -95,4 +95,4 @@ def test_login_is_not_bound_by_the_limit_of_other_calls(environment, tmp_path, m
     (tmp_path / "logged-in").touch()
     monkeypatch.setattr(cluster, "_CALL_SECONDS", 0)
     result, _ = prerequisites.kubernetes(cluster.BoundedKubectl())
-    assert result.message == "kubectl get did not finish in 0 seconds"
+    assert result.message == "kubectl config did not finish in 0 seconds"

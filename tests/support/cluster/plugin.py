@@ -29,13 +29,13 @@ exec {kubectl} "$@"
 """
 
 
-def install(directory: Path, *, has_node: bool) -> Path:
+def install(directory: Path, *, has_node: bool, kubectl: Path | None = None) -> Path:
     """Write the programs, and return the directory that must come first in PATH."""
     scripts = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["scripts"]
     paths = {
         "root": ROOT,
         "python": sys.executable,
-        "kubectl": program("kubectl"),
+        "kubectl": kubectl or program("kubectl"),
         "stand_in": Path(__file__).with_name("exec_stand_in.py"),
         "environment": directory / POD_ENVIRONMENT,
     }

@@ -38,6 +38,11 @@ def program(name: str) -> Path:
     return programs(_PACKAGES[name]) / name
 
 
+def older_kubectl() -> Path:
+    """Return a kubectl of the last minor version that drops the server's path for `--raw`."""
+    return programs("kubernetes-client=1.33.4") / "kubectl"
+
+
 def path_from_env(variable: str) -> Path | None:
     """Return the path in an environment variable, None when it is not set."""
     value = os.environ.get(variable)  # noqa: TID251  a setting of the test suite
