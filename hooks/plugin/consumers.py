@@ -71,7 +71,7 @@ def among(pods: Iterable[Manifest], secret: SecretLayout) -> list[Consumer]:
     groups: dict[tuple[str, str], list[Manifest]] = defaultdict(list)
     for pod in filter(_is_current, pods):
         if secret.name in secret_uses.secret_names(pod["spec"]):
-            groups[_workload(pod)].append(pod)
+            groups[workload_of(pod)].append(pod)
     consumers = []
     for (kind, name), members in sorted(groups.items()):
         taken = taken_by([pod["spec"] for pod in members], secret)
@@ -90,10 +90,22 @@ def taken_by(specs: Iterable[Manifest], secret: SecretLayout) -> Taken:
             if not use.is_ambiguous or use.key in secret.keys:
                 keys[use.means].add(use.key)
         if secret.is_rotating:
-            with_password = {use.container for use in uses if _has_password(use, secret)}
-            with_username = {use.container for use in uses if _has_username(use, secret)}
-            without_username |= with_password - with_username
+            without_username |= _without_username(uses, secret)
     return Taken({means: sorted(names) for means, names in keys.items()}, sorted(without_username))
+
+
+def _without_username(uses: Sequence[Use], secret: SecretLayout) -> set[str]:
+    """Return the containers that take the password, but not the username."""
+    passwords = [use for use in uses if _has_password(use, secret)]
+    with_variable = {use.container for use in passwords if use.means == "variables"}
+    lacking = {use.container for use in passwords}
+    for use in uses:
+        is_whole_volume = use.key == ALL_KEYS and use.means != "variables"
+        if is_whole_volume and use.container in with_variable:
+            continue  # it logs in with its variables, and mounts the Secret for ca.crt
+        if _has_username(use, secret):
+            lacking.discard(use.container)
+    return lacking
 
 
 def _is_current(pod: Manifest) -> bool:
@@ -105,7 +117,7 @@ def _is_notable(consumer: Consumer) -> bool:
     return bool(consumer.started_before or consumer.taken.without_username)
 
 
-def _workload(pod: Manifest) -> tuple[str, str]:
+def workload_of(pod: Manifest) -> tuple[str, str]:
     """Return the kind and the name of what controls a Pod, without another read."""
     owner = manifests.controller(pod)
     if owner is None:

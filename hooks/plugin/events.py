@@ -6,11 +6,13 @@ Members of a namespace can write Events, so they are only quoted, and no advice 
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from hooks.commands import kinds
+from hooks.commands.wrapping import WIDTH
 from hooks.core.conditions import READY
 from hooks.core.redaction import mask_secrets
 from hooks.core.text import printable
@@ -119,6 +121,18 @@ def sanitized(text: str) -> str:
     line = " ".join(printable(text[:_MAX_MASKED]).split())
     masked = _OPAQUE.sub(_mask_if_random, mask_secrets(line))
     return masked if len(masked) <= MAX_TEXT else f"{masked[:MAX_TEXT]} ..."
+
+
+def quoted(text: str) -> list[str]:
+    """Wrap a sanitized text, and mark each line so that it cannot pass for the plugin's own."""
+    return textwrap.wrap(
+        text,
+        WIDTH,
+        initial_indent="  | ",
+        subsequent_indent="  | ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
 
 
 def _mask_if_random(match: re.Match[str]) -> str:

@@ -73,6 +73,12 @@ class Reader:
         own = (each for each in self._writers(account) if _controls(account, each))
         return SecretLayout.of(account, next(own, {}))
 
+    def pods(self) -> Sequence[Manifest]:
+        """Return the namespace's Pods, or raise Failure."""
+        if self._pods.error:
+            raise Failure(self._pods.error)
+        return self._pods.items
+
     def _writers(self, account: Manifest) -> list[Manifest]:
         name = secret_facts.secret_name(account)
         listed = self._external_secrets.items

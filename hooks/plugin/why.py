@@ -10,7 +10,6 @@ import json
 import os
 import subprocess
 import sys
-import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -18,7 +17,6 @@ from datetime import UTC, datetime
 from hooks.commands import EXIT_FAILURE, USAGE, names, print_errors
 from hooks.commands.kinds import ACCOUNTS, MANAGED, WORKLOADS
 from hooks.commands.names import Named
-from hooks.commands.wrapping import WIDTH
 from hooks.core import durations, messages
 from hooks.plugin import controller, events, overview, pause, selection, used_by, why_workload
 from hooks.plugin.controller import Controller, NotRunning
@@ -131,14 +129,7 @@ def _as_text(printed: str, failures: Events, used: UsedBy | None) -> str:
 def _event_lines(event: Event) -> Iterator[str]:
     age = durations.describe(_age_in_seconds(event), units=2)
     yield f"Event of {event.kind} {event.name}, {age} ago:"
-    yield from textwrap.wrap(
-        f"{event.reason}: {event.message}",
-        WIDTH,
-        initial_indent="  | ",
-        subsequent_indent="  | ",
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
+    yield from events.quoted(f"{event.reason}: {event.message}")
 
 
 def _fields(failures: Events, used: UsedBy | None, obstacle: str | None) -> Manifest:

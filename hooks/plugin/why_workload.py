@@ -8,14 +8,18 @@ from hooks.commands import EXIT_FAILURE, kinds, print_errors
 from hooks.commands.names import Named
 from hooks.commands.secret_facts import secret_name
 from hooks.commands.wrapping import wrap
-from hooks.plugin import consumers, secret_uses, used_by
+from hooks.plugin import consumers, events, pod_states, secret_uses, used_by
 from hooks.plugin.consumers import Taken
 from hooks.plugin.explanation import Explanation, paragraphs
-from hooks.plugin.kubectl import Kubectl
+from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _INDENT = "    "
+_MAY_BE_A_COPY = (
+    "A Secret that it references may be a copy, which follows a rotation only if a replicator"
+    " maintains it: see docs/guides/secrets.md#share-credentials-with-another-namespace"
+)
 
 
 def explain(
@@ -46,10 +50,31 @@ def explain(
         "providedSecrets": sorted(set(map(secret_name, accounts))),
         "objects": [each.document for each in parts],
     }
-    if not parts:
-        return Explanation(EXIT_FAILURE, _no_match(named, referenced, accounts), document)
-    text = "\n".join(each.text for each in parts)
-    return Explanation(max(each.code for each in parts), text, document)
+    pods = paragraphs(_pod_lines(kubectl, workloads[0], reader))
+    texts = [each.text for each in parts] or [_no_match(named, referenced, accounts)]
+    code = max((each.code for each in parts), default=EXIT_FAILURE)
+    return Explanation(code, "\n".join([pods, *texts]), document)
+
+
+def _pod_lines(kubectl: Kubectl, workload: Manifest, reader: used_by.Reader) -> list[str]:
+    try:
+        pods = _pods_of(kubectl, workload, reader)
+    except Failure as error:
+        return [f"Pods: not checked: {events.cause_of(error)}"]
+    return list(pod_states.lines(pods))
+
+
+def _pods_of(kubectl: Kubectl, workload: Manifest, reader: used_by.Reader) -> list[Manifest]:
+    """Find Pods by their controller. A selector often also matches those of a chart's Job."""
+    if workload["kind"] == kinds.POD.name:
+        return [workload]
+    controllers = [workload]
+    if workload["kind"] == "CronJob":
+        jobs = kubectl.get("jobs.batch", f"--namespace={manifests.namespace(workload)}")
+        uid = manifests.uid(workload)
+        controllers = [each for each in jobs if manifests.controller_uid(each) == uid]
+    names = {(each["kind"], manifests.name(each)) for each in controllers}
+    return [pod for pod in reader.pods() if consumers.workload_of(pod) in names]
 
 
 def _named(account: Manifest) -> Named:
@@ -86,4 +111,5 @@ def _no_match(workload: Named, referenced: Sequence[str], accounts: Sequence[Man
         *wrap(", ".join(referenced) or "no Secret", "It references: ", _INDENT),
         *wrap(", ".join(provided) or "no Secret", "Tenants and logins provide: ", _INDENT),
     ]
-    return paragraphs(wrap(heading), lists)
+    hint = wrap(_MAY_BE_A_COPY) if referenced else []
+    return paragraphs(wrap(heading), lists, hint)

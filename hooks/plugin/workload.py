@@ -11,7 +11,7 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _PULL_FAILURES = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
-_STARTING = ("ContainerCreating", "PodInitializing")
+STARTING = ("ContainerCreating", "PodInitializing")
 _OPERATORS = {
     "In": "{key} in ({values})",
     "NotIn": "{key} notin ({values})",
@@ -100,7 +100,7 @@ class _Workload:
                 f"the image {container['image']} of {_title(pod)} cannot be pulled ({reason})",
                 f"correct the image or its pull secret; for the error, {self._describe(pod)}",
             )
-        if reason and reason not in (*_STARTING, "CrashLoopBackOff"):
+        if reason and reason not in (*STARTING, "CrashLoopBackOff"):
             return Problem(
                 f"{subject} cannot start ({reason}): {_message(state['waiting'])}",
                 "create what is missing, or correct the Pod's template",

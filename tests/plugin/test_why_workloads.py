@@ -10,7 +10,7 @@ from hooks.commands import secret_facts
 from hooks.login import spec as login_spec
 from hooks.tenant import spec as tenant_spec
 from tests.support.builders import CONFIG, CREDENTIAL, ENDPOINT, ROW, login, merged, tenant
-from tests.support.simulated_kubectl import installed
+from tests.support.simulated_kubectl import GATEWAY, installed
 from tests.support.tables import rows
 from tests.support.workloads import SECRET, container, taking, variables, workload
 
@@ -71,6 +71,17 @@ def mounting(volume, **mount):
     return having(volumeMounts=[{"name": "v", **mount}]) | {"volumes": [{"name": "v", **volume}]}
 
 
+def with_volume(volume, *keys):
+    spec = mounting(volume)
+    spec["containers"][0]["env"] = variables(*keys)
+    return spec
+
+
+def controlled(manifest, kind, name, labels=None):
+    owner = {"apiVersion": "v1", "kind": kind, "name": name, "uid": name, "controller": True}
+    return merged(manifest, {"metadata": {"ownerReferences": [owner], "labels": labels}})
+
+
 def text(kubectl, line=WHY):
     return " ".join(" ".join(kubectl.plugin(line).stdout).split())
 
@@ -124,6 +135,19 @@ def test_count_is_omitted_instead_of_zero(kubectl, started, external):
         "both": (taking("password", "PGUSER"), "PGUSER, password as variables"),
         "uri": (taking("uri"), "uri as variables"),
         "envFrom": (having(envFrom=EVERYTHING), "all keys as variables"),
+        "volume": (with_volume(VOLUME, "host"), "host as variables; all keys as files"),
+        "volume for ca.crt": (
+            with_volume(VOLUME, "password"),
+            f"password as variables; all keys as files{NO_USERNAME}",
+        ),
+        "both, and a volume": (
+            with_volume(VOLUME, "password", "username"),
+            "password, username as variables; all keys as files",
+        ),
+        "selected file": (
+            with_volume(SELECTED, "password"),
+            "password as variables; ca.crt, pgpass as files",
+        ),
         "another container has it": (
             taking("password") | {"initContainers": [container("init", envFrom=EVERYTHING)]},
             f"all keys as variables{NO_USERNAME}",
@@ -225,7 +249,9 @@ def test_workload_without_an_account_gets_both_lists(kubectl):
     assert kubectl.plugin(line).code == 1
     assert text(kubectl, line).endswith(
         f"It references: typo Tenants and logins provide: {SECRET} (pgtenant/orders),"
-        " reader-login (pglogin/reader)"
+        " reader-login (pglogin/reader) A Secret that it references may be a copy, which follows a"
+        " rotation only if a replicator maintains it: see"
+        " docs/guides/secrets.md#share-credentials-with-another-namespace"
     )
     assert document(kubectl, line)["providedSecrets"] == ["reader-login", SECRET]
 
@@ -245,3 +271,41 @@ def test_workload_that_cannot_be_explained_is_an_error(kubectl, words, code, err
     assert outcome.code == code
     assert outcome.stdout == []
     assert error in outcome.stderr[0]
+
+
+def test_workload_without_any_secret_has_no_copy(kubectl):
+    kubectl.cluster.load(workload("deploy", "api", having()))
+    assert text(kubectl, "why deploy/api -n team-a").endswith("(pglogin/reader)")
+
+
+@rows(
+    ("named", "forbidden", "start"),
+    {
+        "Deployment": ("deploy/api", (), "Pods: 0 of 1 ready pod/api-5d-x: container app is"),
+        "Job": ("job/api", (), "Pods: 0 of 1 ready pod/api-y: "),
+        "Pod": ("pod/api-y", (), "Pods: 0 of 1 ready pod/api-y: "),
+        "no Pods": ("deploy/idle", (), "Pods: none deployment/idle references"),
+        "failed read": ("deploy/api", ["pods"], "Pods: not checked: pods is forbidden"),
+    },
+)
+def test_workload_begins_with_its_own_pods_and_keeps_the_code(kubectl, named, forbidden, start):
+    spec = taking("uri")
+    labels = {"app": "api", "pod-template-hash": "5d"}
+    for each in (
+        workload("deploy", "api", spec),
+        workload("deploy", "idle", spec),
+        workload("job", "api", spec),
+        controlled(pod(spec, "api-5d-x"), "ReplicaSet", "api-5d", labels),
+        controlled(pod(spec, "api-y"), "Job", "api", labels),
+    ):
+        kubectl.cluster.load(each)
+    kubectl.forbidden.update(forbidden)
+    line = f"why {named} -n team-a"
+    assert text(kubectl, line).startswith(start)
+    assert kubectl.plugin(line).code == 0
+
+
+def test_pods_are_found_behind_a_gateway(kubectl):
+    kubectl.servers = {"current": GATEWAY}
+    kubectl.cluster.load(pod(taking("uri")))
+    assert text(kubectl).endswith("Used by: pod/a, 1 Pod: uri as variables")

@@ -80,6 +80,19 @@ def test_each_kind_of_workload_leads_to_its_tenant(admin, orders, type_):
     assert [each["name"] for each in json.loads(printed)["objects"]] == [orders]
 
 
+def test_cronjob_begins_with_the_pods_of_its_own_jobs(admin, orders):
+    def pods():
+        return admin.get("pods", "-l", "job-name in (manual,other)", *HERE)["items"]
+
+    spec = taking("uri", secret=f"shared-{orders}-postgresql")
+    with admission.applied(admin, workload("cj", "nightly", spec), workload("job", "other", spec)):
+        admin.kubectl("create", "job", "manual", "--from=cronjob/nightly", *HERE)
+        until(lambda: len(pods()) == 2)
+        printed = admin.kubectl("hooks", "why", "cronjob/nightly", *HERE)
+    until(lambda: not pods())
+    assert printed.startswith("Pods: 0 of 1 ready\n  pod/manual-")
+
+
 def test_external_secret_that_has_the_secret_is_named(admin, orders):
     legacy = admin.get("externalsecret", f"shared-{orders}-postgresql", *HERE)
     legacy["metadata"] = {"name": "legacy", "namespace": "team-a"}

@@ -27,6 +27,7 @@ _KIND = {"apiVersion": "database.ddupan.top/v1alpha1", "resource": "postgresqlte
 _TENANT = ("pgtenant", "orders", "-n", "team-a")
 _CALLERS = 4
 _RESTART = "Find the Pods to restart"
+_POD_STATES = "The Pods of a workload"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -83,6 +84,19 @@ def test_why_counts_the_pod_that_was_not_restarted_after_rotate_now(hooks: Deplo
         with_both_restarted = admin.run_shell(why)
     assert_shown(page_with_heading(_RESTART), _RESTART, with_one_restarted)
     assert with_both_restarted.endswith("  deployment/worker, 1 Pod: uri as variables\n")
+
+
+def test_why_quotes_the_kubelet_for_a_missing_key(hooks: Deployed) -> None:
+    admin = hooks.administrator
+    spec = taking("DB_PASSWORD")
+    spec["containers"][0]["image"] = PAUSE
+    pods = ("pods", "-n", "team-a", "-l", "app=api")
+    with applied(admin, workload("deploy", "api", spec)):
+        until(lambda: "CreateContainerConfigError" in json.dumps(admin.get(*pods)), seconds=120)
+        (pod,) = admin.get(*pods)["items"]
+        printed = admin.kubectl("hooks", "why", "deploy/api", "-n", "team-a")
+    printed = printed.replace(manifests.name(pod), "api-6d5f7c9b84-x2x7q")
+    assert_shown(page_with_heading(_POD_STATES), _POD_STATES, printed)
 
 
 def test_status_is_ready_for_current_generation(hooks: Deployed) -> None:
