@@ -2,22 +2,19 @@
 
 import json
 import re
-from argparse import SUPPRESS, ArgumentParser
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 import yaml
 
 from docgen import ROOT, docstrings
+from docgen.commands import cli
 from docgen.markdown import code, definitions, escaped, slug, table
 from docgen.options import annotations_by_kind
-from hooks import __main__ as hooks_cli
-from hooks.commands import adopt_document
 from hooks.core.options import MAX_VALUE, PREFIX
-from hooks.plugin import __main__ as plugin_cli
+from hooks.core.report import HANDLED_SYNC_REQUEST, SYNC_REQUEST
 from hooks.serving.telemetry import Metrics
 from hooks.settings import SETTINGS
-from metalocal import cli as metalocal_cli
 
 _CRDS = ("postgresqlinstances", "postgresqltenants", "postgresqllogins", "druidingestions")
 _CONDITIONS = ("core/report", "account/server", "account/rotation/status", "login/conditions")
@@ -44,11 +41,17 @@ def _fields(schema: Mapping[str, Any], path: str) -> Iterator[tuple[str, str]]:
     for name, field in schema.get("properties", {}).items():
         values = (code(json.dumps(each).strip('"')) for each in field.get("enum", ()))
         traits = [", ".join(values) or field.get("type", "any")]
+        description = " ".join(field["description"].split())
         if "default" in field:
-            traits.append("default " + code(json.dumps(field["default"]).strip('"')))
+            default = json.dumps(field["default"]).strip('"')
+            traits.append(f"default {code(default)}")
+            description = description.replace(f" Defaults to {default}.", "")
+            description = description.replace(f"{default} (the default)", default)
         elif name in schema.get("required", ()):
             traits.append("required")
-        yield f"**{code(path + name)}** ({'; '.join(traits)})", escaped(field["description"])
+        if item := field.get("items", {}).get("description"):
+            description += f" *Each item:* {item}"
+        yield f"**{code(path + name)}** ({'; '.join(traits)})", escaped(description)
         if name != "conditions":  # their fields are the standard ones
             is_list = "items" in field
             yield from _fields(field.get("items", field), path + name + ("[]." if is_list else "."))
@@ -58,12 +61,34 @@ def annotations() -> Iterator[str]:
     """List the annotations of each kind, from the docstrings of their declarations."""
     yield "# Annotations"
     yield (
-        "Values are strings, so quote numbers. On the three PostgreSQL kinds, an invalid value or"
-        " an unknown name is reported with the fix, and does not undo what was configured before."
-        " A new Tenant or PostgreSQLLogin is not provisioned while an option other than"
-        " `rotate-now` has an invalid value, or is missing because its name is misspelt. Any other"
-        " unknown name, and a name without the prefix, only cause a warning."
-        f" A value can have {MAX_VALUE:,} characters, unless another limit is given."
+        f"Values are strings, so quote numbers. A value can have {MAX_VALUE:,} characters, unless"
+        " another limit is given."
+    )
+    kinds = annotations_by_kind()
+    for kind, texts in kinds.items():
+        yield f"## {kind}"
+        repeated = []
+        if kind == "PostgreSQLLogin":
+            repeated = [key for key in texts if texts[key] == kinds["PostgreSQLTenant"].get(key)]
+            names = ", ".join(code(key.removeprefix(PREFIX)) for key in repeated)
+            yield f"These work as [on a Tenant](#postgresqltenant): {names}. A login also has:"
+        yield definitions((f"**{code(key)}**", texts[key]) for key in texts if key not in repeated)
+    yield "## Sync requests"
+    yield (
+        f"**`{SYNC_REQUEST}`** has no prefix. A new value, such as the current time, triggers a"
+        " sync of the object. An Instance, Tenant or login repeats the value in"
+        f" `status.{HANDLED_SYNC_REQUEST}` when a sync has reached a result. `kubectl hooks sync`"
+        " sets the annotation, and waits for that field."
+    )
+    yield "## Invalid and misspelt annotations"
+    yield (
+        "On the three PostgreSQL kinds, an invalid value or an unknown name is reported with the"
+        " fix, and does not undo what was configured before."
+    )
+    yield (
+        "A new Tenant or PostgreSQLLogin is not provisioned while one of its options has an invalid"
+        " value, or is missing because its name is misspelt. The exception is `rotate-now`. Any"
+        " other unknown name, and an option that lacks its prefix, only cause a warning."
     )
     yield (
         "When you add an annotation with a wrong name or prefix, or to the wrong kind, `kubectl`"
@@ -73,9 +98,6 @@ def annotations() -> Iterator[str]:
         " To omit it, set `optionWarnings=false` in the CRD chart, or run"
         " `kubectl apply -k crds -l 'app.kubernetes.io/component!=option-warnings'`."
     )
-    for kind, texts in annotations_by_kind().items():
-        yield f"## {kind}"
-        yield definitions((f"**{code(name)}**", text) for name, text in texts.items())
 
 
 def settings() -> Iterator[str]:
@@ -203,12 +225,13 @@ An object that waits for its Instance or Tenant leaves the alert to that one:
 | `TenantNotReady` | Any Tenant of its namespace is not Ready, or was in the last 15 minutes \
 | A wrong `tenantRef` in that namespace |
 
-Not Ready includes `Unknown` and a missing status. **An Instance or Tenant that you leave broken
-hides these faults for as long, even if you silence its alert.** The dashboard and
+Not Ready includes `Unknown` and a missing status. **These faults stay hidden for as long as you
+leave an Instance or Tenant broken, even if you silence its alert.** The dashboard and
 `kubectl hooks why -A` still list them.
 
-Waiting counts towards the delay. Afterwards, an object alerts once it has had a reason of its own
-for three minutes, so a `Conflict` returns within ten minutes of its server's recovery."""
+The time that an object waits counts towards its delay. If the delay has passed when the wait ends,
+the object alerts once it has had a reason of its own for three minutes. The alert for a `Conflict`
+therefore returns within ten minutes of the server's recovery."""
 
 _REQUEST_ALERTS = """\
 Metacontroller retries a failing request at least every 17 minutes. `DatabaseHooksFailing`,
@@ -218,24 +241,18 @@ their delay can start up to five minutes after the first.
 
 `DatabaseHooksNotCalled` fires for each `resource` that has objects and gets no requests:
 
-- Without kube-state-metrics, and for init SQL, a request in the last day counts as an object.
-- Such a resource may have lost its last object. So for init SQL, and for a day after a deletion,
-  it alerts only if the requests for all resources have stopped.
-- If kube-state-metrics stops, its objects count as deleted for a day. `DatabaseObjectsUnreported`
-  fires instead while they are synced, for up to a week."""
+- Without kube-state-metrics, and for init SQL, the rule assumes that a resource has objects if it
+  had a request in the last day.
+- Requests also stop when the last object of a resource is deleted. So for init SQL, and for a day
+  after a deletion, the alert fires only if the requests for all resources have stopped.
+- If kube-state-metrics stops, the objects that it reported count as deleted for a day. While they
+  are still synced, `DatabaseObjectsUnreported` fires instead, for up to a week."""
 
 
 def monitoring() -> Iterator[str]:
     """List the metrics and the alerts."""
     yield "# Metrics and alerts"
     yield "To collect them, see docs/operate/monitoring.md."
-    yield "## Metrics"
-    yield table("Metric, Type, Labels, Description", _metrics())
-    yield "Series named `hooks:...` come from recording rules, for the alerts and the dashboard."
-    yield "## Alerts about objects"
-    yield _OBJECT_ALERTS
-    yield "## Alerts about requests"
-    yield _REQUEST_ALERTS
     yield "## Alerts"
     (group,) = _load("metacontroller/components/monitoring/prometheusrule.yaml")["spec"]["groups"]
     alerts = [rule for rule in group["rules"] if "alert" in rule]
@@ -244,6 +261,13 @@ def monitoring() -> Iterator[str]:
         yield f"### {rule['alert']}"
         yield f"Severity `{rule['labels']['severity']}`{delay}."
         yield _alert_text("{summary}. {description}".format(**rule["annotations"]))
+    yield "## Alerts about objects"
+    yield _OBJECT_ALERTS
+    yield "## Alerts about requests"
+    yield _REQUEST_ALERTS
+    yield "## Metrics"
+    yield table("Metric, Type, Labels, Description", _metrics())
+    yield "Series named `hooks:...` come from recording rules, for the alerts and the dashboard."
 
 
 def _alert_text(template: str) -> str:
@@ -276,45 +300,6 @@ def _metrics() -> Iterator[tuple[str, ...]]:
         names = (*resource["commonLabels"], *metric["each"]["info"]["labelsFromPath"])
         name, text = f"{resource['metricNamePrefix']}_{metric['name']}", metric["help"]
         yield code(name), "info", ", ".join(map(code, names)), f"{text} (from kube-state-metrics)"
-
-
-def cli() -> Iterator[str]:
-    """Describe the commands and their arguments."""
-    yield "# Command line"
-    yield (
-        "You operate the controller with `kubectl hooks`: see docs/start/plugin.md. It runs some"
-        " commands of `hooks` in the controller's Pod. For the other commands of `hooks` and for"
-        " `metalocal`, run `pip install '.[demo]'` in the root of this repository, with Python"
-        " 3.11 to 3.14."
-    )
-    for name, command in hooks_cli.COMMANDS.items():
-        _, parser = hooks_cli._parsers(name)  # noqa: SLF001  what --help prints
-        if command.summary and parser:
-            yield from _command(parser, command.summary)
-        if name == "adopt":
-            yield "With `-o json`, a repeated `--apply` exits with 0. The output has these fields:"
-            fields = adopt_document.FIELDS.items()
-            rows = [(", ".join(map(code, names.split(", "))), text) for names, text in fields]
-            yield table("Field, Description", rows)
-    for name, parser in plugin_cli.parsers()[1].items():
-        yield from _command(parser, plugin_cli.COMMANDS[name].summary)
-    top, parsers = metalocal_cli._parsers()  # noqa: SLF001  as above
-    commands: Any = top._actions[-1]  # noqa: SLF001  argparse has no public accessor
-    for each in commands._choices_actions:  # noqa: SLF001  as above
-        yield from _command(parsers[each.dest], each.help)
-
-
-def _command(parser: ArgumentParser, summary: str) -> Iterator[str]:
-    """Describe a command without argparse's formatter, whose output depends on the version."""
-    rows = []
-    for action in parser._actions:  # noqa: SLF001  argparse has no public accessor
-        if action.dest != "help" and action.help != SUPPRESS:
-            value = action.metavar or "|".join(action.choices or ()) or action.dest.upper()
-            words = f"{', '.join(action.option_strings)} {'' if action.nargs == 0 else value}"
-            rows.append((code(words.strip()), escaped((action.help or "") % vars(action))))
-    yield from (f"## {parser.prog}", f"{summary[0].upper()}{summary[1:]}.")
-    if rows:
-        yield table("Argument, Description", rows)
 
 
 def _load(pattern: str) -> Any:  # noqa: ANN401  a YAML document
