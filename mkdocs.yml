@@ -1,4 +1,4 @@
-# For `make site` and `make site-check`. The navigation follows the links in docs/README.md.
+# For `make site` and `make site-check`. The navigation follows the headings and links of docs/README.md.
 site_name: database-hooks
 site_dir: build/site
 dev_addr: 127.0.0.1:8000

@@ -3,6 +3,7 @@
 import pytest
 
 from docgen.site import github, navigation
+from tests.support.docs.pages import DOCS, text
 
 
 @pytest.mark.parametrize(
@@ -24,9 +25,37 @@ def test_pipes_are_unescaped_only_in_tables():
     assert html == r"<td><code>a|b</code></td><code>a\|b</code>"
 
 
-def test_navigation_has_each_page_once_in_the_order_of_the_index():
-    index = "[a](start/a.md#task) [b](start/b.md) [a](start/a.md) [b](start/b.md) [c](../C.md)"
-    assert navigation.sections(index) == {"Start": ["start/b.md", "start/a.md"]}
+def test_navigation_follows_the_headings_of_the_index():
+    lines = (
+        "[a](x/a.md)",
+        "## Common tasks",
+        "[c](x/c.md)",
+        "## Start",
+        "[c](x/c.md#task) [b](y/b.md) [a](x/a.md) [d](../D.md)",
+        "## Teams",
+        "### Problems",
+        "[c](x/c.md)",
+        "## Without pages",
+    )
+    assert navigation.sections("\n".join(lines)) == [
+        {"Start": ["y/b.md", "x/a.md"]},
+        {"Teams": [{"Problems": ["x/c.md"]}]},
+    ]
+
+
+def groups(entries):
+    """Yield a list of the navigation, and each list inside it."""
+    yield entries
+    for entry in entries:
+        if isinstance(entry, dict):
+            yield from groups(*entry.values())
+
+
+def test_navigation_has_each_page_once_in_groups_of_at_most_twelve():
+    found = list(groups(navigation.sections(text(DOCS / "README.md"))))
+    listed = [DOCS / entry for group in found for entry in group if isinstance(entry, str)]
+    assert sorted(listed) == sorted(DOCS.glob("*/*.md"))
+    assert [group for group in found if len(group) > 12] == []
 
 
 def test_generated_page_starts_with_its_title():
