@@ -8,17 +8,19 @@ from dataclasses import replace
 
 from hooks import diagnosis
 from hooks.clients import Kubernetes, druid
+from hooks.clients.druid import streams
 from hooks.core.conditions import READY, ready_from_status
 from hooks.core.contract import Request
 from hooks.core.errors import Remedy
 from hooks.diagnosis import Diagnosis, ExplainedKind, Step, kubectl
 from hooks.ingestion import gates, reasons, status
-from hooks.ingestion.batch.gates import adopt_command
+from hooks.ingestion.batch.gates import adopt_command, describe_wait
 from hooks.ingestion.connection import router
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.runs import from_status
 from hooks.ingestion.spec.model import INGESTIONS, Invalid
+from hooks.ingestion.supervisors.gates import OUT_OF_RANGE_PAGE
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -28,6 +30,8 @@ CONDITIONS = (
     (READY, "The batch has succeeded, or the supervisor is healthy and matches the spec."),
 )
 """The conditions in the order in which they are met, each with its requirement."""
+
+_WAITING_BATCH_PAGE = "docs/operate/troubleshooting-druid.md#a-batch-does-not-start"
 
 _SPEC_REASONS = (
     reasons.INVALID_SPEC,
@@ -68,9 +72,10 @@ def by_facts(ingestion: Manifest, facts: Facts | Invalid) -> Diagnosis:
     if decision.inconclusive and facts.druid_error:
         steps = _steps_without_druid(facts)
     updated = {**ingestion, "status": status.build(facts, decision, ingestion)}
-    return diagnosis.with_next_attempt(
-        replace(by_status(updated), steps=steps, remedy=decision.remedy), decision, ingestion
-    )
+    why = replace(by_status(updated), steps=steps, remedy=decision.remedy)
+    if why.ready.reason == reasons.TASK_RUNNING and facts.task and not describe_wait(facts):
+        why = replace(why, pages=())
+    return diagnosis.with_next_attempt(why, decision, ingestion)
 
 
 def _steps_without_druid(facts: Facts) -> tuple[Step, ...]:
@@ -94,12 +99,25 @@ def by_status(ingestion: Manifest) -> Diagnosis:
     if manifests.deleting(ingestion):
         return Diagnosis(ready_from_status(ready))
     met = [manifests.condition(ingestion, type_).get("status") == "True" for type_, _ in CONDITIONS]
-    supervisor = ingestion["status"].get("supervisor") or {}
-    unhealthy = ready["reason"] == reasons.SUPERVISOR_UNHEALTHY
-    errors = tuple(f"Druid: {error}" for error in supervisor.get("errors", ()) if unhealthy)
     steps = diagnosis.steps(CONDITIONS, [*met, False].index(False))
     details = _accepted_notes(ingestion) | diagnosis.reported_warning(ingestion)
-    return Diagnosis(ready_from_status(ready), steps, errors, details=details)
+    why = Diagnosis(ready_from_status(ready), steps, details=details)
+    if ready["reason"] == reasons.SUPERVISOR_UNHEALTHY:
+        return _with_supervisor_errors(why, ingestion)
+    if ready["reason"] == reasons.TASK_RUNNING:  # no field of the status shows whether it waits
+        return replace(why, pages=(_WAITING_BATCH_PAGE,))
+    return why
+
+
+def _with_supervisor_errors(why: Diagnosis, ingestion: Manifest) -> Diagnosis:
+    """Add Druid's errors. An unavailable offset leads to its page instead of to Druid's Pods."""
+    supervisor = ingestion["status"].get("supervisor") or {}
+    errors = supervisor.get("errors", ())
+    why = replace(why, notes=tuple(f"Druid: {error}" for error in errors))
+    if not streams.has_unavailable_offset(supervisor.get("state", ""), errors):
+        return why
+    describe = f"{kubectl(ingestion)} describe druidin {manifests.name(ingestion)}"
+    return replace(why, commands=(describe,), pages=(OUT_OF_RANGE_PAGE,))
 
 
 def _accepted_notes(ingestion: Manifest) -> dict[str, str]:

@@ -83,7 +83,7 @@ STOPPING = "Stopping"
 
 TASK_RUNNING = "TaskRunning"
 """The task is running, or is waiting for the task slot or lock that the message names. To stop it,
-delete the object.
+delete the object. If it waits, see docs/operate/troubleshooting-druid.md#a-batch-does-not-start.
 """
 TASK_SUCCEEDED = "TaskSucceeded"
 """The batch has succeeded. The message and `status.task.rows` have the row counts, if Druid reports
@@ -114,6 +114,8 @@ credentials and failing tasks.
 
 - For `UNHEALTHY_TASKS`, the message has the newest failed task and the first line of its error.
 - For `Failed to construct kafka consumer`, check `consumerProperties` and the Overlord's log.
+- For `Previous sequenceNumber [N] is no longer available`, do not reset the supervisor before you
+  have read docs/operate/troubleshooting-druid.md#an-offset-is-out-of-range.
 - `unable to fetch sequence number` means that a Kinesis shard is quiet. Send it a record, or set
   `useEarliestSequenceNumber`.
 - `NOT_ENABLED` means that compaction supervisors are disabled: set `useSupervisors` in Druid's

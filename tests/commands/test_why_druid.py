@@ -17,6 +17,8 @@ from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.server import ApiServer
 from metalocal.http_server import Fault
 from tests.support.druid.environment import BATCH, KAFKA, START, IngestionEnvironment, edited
+from tests.support.druid.errors import EXPIRED_OFFSET
+from tests.support.druid.supervisors import CLICKS
 from tests.support.server.process import run_why
 
 HOME = "database-hooks"
@@ -27,6 +29,12 @@ def diagnose(env: IngestionEnvironment) -> str:
     found = env.parents["load"]
     seen = env.hooks.explain(found, env.services())
     return " ".join(why.text(INGESTION, found, seen, HOME).split())
+
+
+def next_from_status(env):
+    """Return the next steps for a user who cannot run `why` in the controller's Pod."""
+    found = env.parents["load"]
+    return why.text(INGESTION, found, INGESTION.by_status(found), HOME).partition("Next:")[2]
 
 
 @pytest.fixture
@@ -95,6 +103,43 @@ def test_why_shows_failed_gate_cause_and_next_command(
     assert f"-> {gate} Needed: " in shown
     assert expected in shown
     assert f"Next: {command}" in shown
+
+
+@pytest.mark.parametrize(
+    ("state", "errors", "is_offset"),
+    [
+        ("UNHEALTHY_SUPERVISOR", ["Timeout expired", EXPIRED_OFFSET], True),
+        ("CREATING_TASKS", [EXPIRED_OFFSET], True),
+        ("UNHEALTHY_SUPERVISOR", [EXPIRED_OFFSET, "Timeout expired"], False),
+        ("UNHEALTHY_SUPERVISOR", [], False),
+        ("UNHEALTHY_TASKS", [EXPIRED_OFFSET], False),
+    ],
+    ids=["newest error", "first run", "older error", "no error", "tasks fail after the repair"],
+)
+def test_expired_offset_leads_to_its_page_instead_of_the_pods(env, state, errors, is_offset):
+    env.start(KAFKA, "kafka")
+    supervisor = env.druid.supervisors[CLICKS]
+    supervisor.state = supervisor.detailed_state = state
+    supervisor.healthy = not state.startswith("UNHEALTHY")
+    supervisor.errors.extend(errors)
+    env.sync()
+    assert env.condition() == ("False", "SupervisorUnhealthy")
+    assert ("#an-offset-is-out-of-range" in env.message()) is is_offset
+    for steps in (diagnose(env).partition("Next:")[2], next_from_status(env)):
+        assert ("#an-offset-is-out-of-range" in steps) is is_offset
+        assert ("get pods" in steps) is not is_offset
+
+
+@pytest.mark.parametrize(
+    ("runner_state", "waits"), [("PENDING", True), ("WAITING", True), ("RUNNING", False)]
+)
+def test_unfinished_batch_links_its_page_unless_it_is_seen_running(env, runner_state, waits):
+    page = "docs/operate/troubleshooting-druid.md#a-batch-does-not-start"
+    env.start()
+    env.druid.tasks[env.task()].runner_state = runner_state
+    env.sync()
+    assert (page in diagnose(env)) is waits
+    assert page in next_from_status(env)
 
 
 def test_why_suggests_adopting_the_task_that_holds_a_batch(env: IngestionEnvironment) -> None:

@@ -8,7 +8,7 @@ from hooks_demo.druid.server import Fault
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS
 from tests.support.druid.environment import KAFKA, IngestionEnvironment, edited
-from tests.support.druid.errors import TRANSIENT
+from tests.support.druid.errors import EXPIRED_OFFSET, TRANSIENT
 from tests.support.druid.supervisors import CLICKS, edit_in_console, fail_task, fail_unnoticed
 
 PAGE = DOCS / "operate" / "troubleshooting-druid.md"
@@ -91,6 +91,13 @@ def test_lost_stream(env):
     assert_reported(env, "A supervisor cannot reach its stream")
 
 
+def test_expired_offset(env):
+    env.start(KAFKA, "kafka")
+    env.druid.supervisors.lose_stream(CLICKS, EXPIRED_OFFSET)
+    env.sync()
+    assert_reported(env, "An offset is out of range")
+
+
 def test_edit_in_the_console(env):
     env.start(KAFKA, "kafka")
     edit_in_console(env)
@@ -107,13 +114,13 @@ def test_deletion_without_an_overlord(env):
 
 
 @pytest.mark.parametrize(
-    ("title", "warning"),
+    ("title", "warning", "index"),
     [
-        ("A task is waiting for a worker", stall.NO_WORKER),
-        ("The records are unparseable", stall.UNPARSEABLE),
-        ("An offset is out of range", stall.OUT_OF_RANGE),
+        ("A task is waiting for a worker", stall.NO_WORKER, 0),
+        ("The records are unparseable", stall.UNPARSEABLE, 0),
+        ("An offset is out of range", stall.OUT_OF_RANGE, 1),
     ],
     ids=["no-worker", "unparseable", "out-of-range"],
 )
-def test_stall_warning(title, warning):
-    assert_shown(PAGE, title, warning)
+def test_stall_warning(title, warning, index):
+    assert_shown(PAGE, title, warning, index)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from hooks.clients.druid.parsing import count, string
-from hooks.clients.druid.values import ActiveTask, Document, Supervisor, Task
+from hooks.clients.druid.values import UNHEALTHY_TASKS, ActiveTask, Document, Supervisor, Task
 
 _MAX_TOPIC = 255
 """In characters. The API server rejects the whole status if one field is too long."""
@@ -96,6 +96,17 @@ def _topics(stream: str, keys: Iterable[str]) -> frozenset[str]:
 def lacks_sequence_number(supervisor: Supervisor) -> bool:
     """Return whether its latest error is that a Kinesis shard returned no record to start at."""
     return any("unable to fetch sequence number" in each.lower() for each in supervisor.errors[:1])
+
+
+def has_unavailable_offset(state: str, errors: Sequence[str]) -> bool:
+    """Return whether an unhealthy supervisor fails on a stored offset that its stream lacks.
+
+    Druid reports this as a failure to connect. It also keeps errors after their repair, so only
+    the first, which is the newest, counts, and none does if it is the tasks that fail.
+    """
+    if not errors or state == UNHEALTHY_TASKS:
+        return False
+    return "Previous sequenceNumber" in errors[0] and "no longer available" in errors[0]
 
 
 def was_reset(task: Task) -> bool:

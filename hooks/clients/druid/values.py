@@ -27,6 +27,7 @@ _FIRST_RUN_STATES = frozenset(
 )
 """Druid calls a supervisor in these states healthy, although it may never leave them."""
 
+UNHEALTHY_TASKS = "UNHEALTHY_TASKS"
 INVALID_SPEC = "INVALID_SPEC"
 """The detailed state of a compaction supervisor that Druid has stored, but refuses to run."""
 
@@ -338,7 +339,7 @@ class Supervisor:
     @property
     def has_failing_tasks(self) -> bool:
         """Whether its recent tasks have failed. `errors` does not include their errors."""
-        return self.state == "UNHEALTHY_TASKS"
+        return self.state == UNHEALTHY_TASKS
 
     @property
     def has_invalid_spec(self) -> bool:

@@ -46,7 +46,8 @@ def succeeded(facts: Facts) -> Verdict[Action]:
         return Met()
     if run.state == "Running":
         note = "; spec.suspend does not stop a submitted task" if facts.is_batch_suspended else ""
-        return Wait(reasons.TASK_RUNNING, f"task {run.id} {_describe_progress(facts)}{note}")
+        progress = describe_wait(facts) or "is running"
+        return Wait(reasons.TASK_RUNNING, f"task {run.id} {progress}{note}")
     reason = reasons.TASK_FAILED
     text = f"task {run.id} failed: {run.error}"
     if run.state == "Lost":
@@ -62,8 +63,8 @@ def succeeded(facts: Facts) -> Verdict[Action]:
     return Stuck(fault.reason, fault.message) if fault else Stuck(reason, text)
 
 
-def _describe_progress(facts: Facts) -> str:
-    """Return what an unfinished task is waiting for, or that it is running."""
+def describe_wait(facts: Facts) -> str:
+    """Return what an unfinished task is waiting for; empty if it is running."""
     waits_for = facts.task.waits_for if facts.task else None
     if waits_for and facts.sent:  # every task waits for a moment after its submission
         return "has not started yet"
@@ -80,4 +81,4 @@ def _describe_progress(facts: Facts) -> str:
         return f"has a worker that is waiting for a task slot: {_CHECK_SLOTS}, or lower maxNumTasks"
     if lack_slots and all(lack_slots):
         return f"has subtasks that are waiting for a task slot: {_CHECK_SLOTS}"
-    return "is running"
+    return ""

@@ -13,6 +13,8 @@ from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
 
+OUT_OF_RANGE_PAGE = "docs/operate/troubleshooting-druid.md#an-offset-is-out-of-range"
+
 _LOST_FIX = (
     "Until it is restored, Druid may delete a stream's offsets. Set spec.drift to Restore, or"
     " revert the change in Druid. See docs/guides/druid.md#deletion"
@@ -125,6 +127,12 @@ def _describe_health_problem(supervisor: Supervisor) -> str:
         return (
             "finds no record to start at, as on a quiet Kinesis stream. Send a record to each"
             " shard. To also ingest the existing records, set useEarliestSequenceNumber instead"
+        )
+    if streams.has_unavailable_offset(supervisor.state, supervisor.errors):
+        return (
+            "has a stored offset that is no longer in the stream. A plain reset skips all records"
+            " that the stream still holds, or ingests some of them twice. Before you reset"
+            f" anything, see {OUT_OF_RANGE_PAGE}"
         )
     if supervisor.healthy is False:
         return f"is {supervisor.detailed_state or supervisor.state}: see status.supervisor.errors"

@@ -39,3 +39,9 @@ TRANSIENT = {
     "a Broker that cannot plan": (400, recording("33/scheduled-nods").body),
     "an empty response": (400, ""),
 }
+
+EXPIRED_OFFSET = (
+    "org.apache.druid.java.util.common.ISE: Previous sequenceNumber [1] is no longer available for"
+    " partition [0]."
+)
+"""The beginning of a supervisor's error."""

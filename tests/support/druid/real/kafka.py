@@ -12,6 +12,9 @@ from tests.support.druid.real import artifacts, jvm
 
 _CLUSTER = "6PzkyXwTQ1yFhYxG0b4cYA"
 """Kafka's cluster ID: any 16 bytes in base64."""
+_KEYS = ("a", "d")
+"""Keys that Kafka hashes to the first and the second of two partitions."""
+_SCRIPTS = {"kafka-get-offsets.sh": "org.apache.kafka.tools.GetOffsetShell"}
 
 
 class KafkaBroker:
@@ -39,23 +42,37 @@ class KafkaBroker:
         """Stop it."""
         jvm.stop_gracefully(self.process)
 
-    def produce(self, topic: str, rows: Iterable[Mapping[str, object] | None]) -> None:
-        """Append rows as JSON, creating the topic if needed. None is a tombstone."""
-        lines = "".join(f"{json.dumps(row)}\n" for row in rows)
+    def create_with_two_partitions(self, topic: str) -> None:
+        self._run("TopicCommand", "--create", "--topic", topic, "--partitions", "2")
+
+    def produce(self, topic: str, *partitions: Iterable[Mapping[str, object] | None]) -> None:
+        """Append each partition's rows as JSON, creating the topic if needed.
+
+        None is a tombstone.
+        """
+        lines = "".join(
+            f"{_KEYS[partition]}\t{json.dumps(row)}\n"
+            for partition, rows in enumerate(partitions)
+            for row in rows
+        )
         target = ["--bootstrap-server", self.address, "--topic", topic]
         tool = ["kafka.tools.ConsoleProducer", *target, "--producer-property", "acks=all"]
-        tool += ["--property", "null.marker=null"]
+        tool += ["--property", "null.marker=null", "--property", "parse.key=true"]
         jvm.run(tool, classpath=self._classpath, text=lines)
 
-    def delete_records(self, topic: str) -> None:
-        """Delete all records of a topic, as its retention does."""
+    def delete_records(self, topic: str, *, before: int = -1) -> None:
+        """Delete records of a topic's first partition, by default all, as its retention does."""
         offsets = self._log.with_name("offsets.json")
-        partition = {"topic": topic, "partition": 0, "offset": -1}
+        partition = {"topic": topic, "partition": 0, "offset": before}
         offsets.write_text(json.dumps({"version": 1, "partitions": [partition]}))
         self._run("DeleteRecordsCommand", "--offset-json-file", str(offsets))
 
     def delete_topic(self, topic: str) -> None:
         self._run("TopicCommand", "--delete", "--topic", topic)
+
+    def run_script(self, script: str, *options: str) -> str:
+        """Run the class behind a script of Kafka's distribution, and return what it prints."""
+        return jvm.run([_SCRIPTS[script], *options], classpath=self._classpath)
 
     def _run(self, tool: str, *options: str) -> None:
         main = [f"org.apache.kafka.tools.{tool}", "--bootstrap-server", self.address, *options]
