@@ -117,7 +117,7 @@ def test_schedule_command_changes_spec_but_keeps_query(api: MemoryCluster, shell
     ("page", "title", "path"),
     [
         (INGESTION, "Keep it in a ConfigMap", ("ingestion", "specFrom", "configMapKeyRef")),
-        (INIT_SQL, "Run init SQL", ("databaseInitSQL",)),
+        (INIT_SQL, "Run a script on a cluster", ("databaseInitSQL",)),
     ],
 )
 def test_configmap_command_creates_key_used_by_example(

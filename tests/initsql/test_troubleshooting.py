@@ -1,5 +1,7 @@
 """Failing scripts produce the messages of docs/operate/troubleshooting-init-sql.md."""
 
+import re
+
 import pytest
 
 from hooks.core.conditions import format_time
@@ -9,7 +11,7 @@ from hooks.initsql.status import STATE
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.builders import NOW
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import DOCS, sql_blocks
+from tests.support.docs.pages import DOCS, rows, section, sql_blocks
 from tests.support.initsql.builders import (
     cluster,
     config_map,
@@ -25,6 +27,7 @@ from tests.support.kubernetes import SimulatedApi
 from tests.support.server.process import until
 
 PAGE = DOCS / "operate" / "troubleshooting-init-sql.md"
+FAILED_STATEMENT = "A statement of the script fails"
 MISSING_EXTENSION = "CREATE EXTENSION timescaledb;"
 
 
@@ -43,23 +46,28 @@ def run_and_sync(server, script):
     return sync(*observed, job, exited).annotations[STATE]
 
 
+@pytest.mark.postgresql(since=15)
+def test_failed_statement(server):
+    state = run_and_sync(server, MISSING_EXTENSION)
+    assert_shown(PAGE, FAILED_STATEMENT, state)
+
+
 @pytest.mark.parametrize(
-    ("title", "script"),
+    "script",
     [
-        pytest.param(
-            "The server lacks an extension of the script",
-            MISSING_EXTENSION,
-            marks=pytest.mark.postgresql(since=15),
-        ),
-        ("The script does not find a table", "TABLE country;"),
-        ("The script does not find a role or type", "GRANT USAGE ON SCHEMA public TO shop;"),
-        ("The script does not find a function", "SELECT uuid_generate_v4();"),
-        ("A statement cannot run in a transaction", "DO $$BEGIN CREATE DATABASE shop; END$$;"),
+        pytest.param(MISSING_EXTENSION, marks=pytest.mark.postgresql(since=15)),
+        "TABLE country;",
+        "GRANT USAGE ON SCHEMA public TO shop;",
+        "SELECT uuid_generate_v4();",
+        "DO $$BEGIN CREATE DATABASE shop; END$$;",
     ],
 )
-def test_common_error_has_a_likely_cause(server, title, script):
+def test_common_error_has_a_row_with_its_likely_cause(server, script):
     state = run_and_sync(server, script)
-    assert_shown(PAGE, title, state)
+    (error,) = re.findall(r"\w+ \(SQLSTATE \w+\)", state)
+    table = rows(section(PAGE, FAILED_STATEMENT))
+    (cause,) = (cause for errors, cause, _fix in table if f"`{error}`" in errors)
+    assert f"a likely cause is {cause.lower()}" in state.lower()
 
 
 def test_connect_in_a_dump(server):

@@ -50,7 +50,10 @@ def warning(supervisor: Supervisor, facts: Facts) -> str:
 
 
 def _consecutive_failures(facts: Facts) -> list[Task]:
-    """Return the tasks that have failed since one last worked, newest first."""
+    """Return the tasks that have failed since one last worked, newest first.
+
+    Only tasks since the last submission or resumption count, because either may be the repair.
+    """
     if facts.running_since is None:
         return []
     start = facts.running_since + _HANDOVER
