@@ -20,8 +20,8 @@ and the wrapper writes to it only while the previous session is idle.
 
 psql prints SQLSTATEs instead of error messages, which quote statements and values. The first
 session also keeps failed statements and their context out of the server log. Only a superuser may
-do that, so it uses SET: psql would pass startup options on to every role that `\connect` names. Parsing
-the script for passwords instead would miss variables, `\gexec` and included files.
+do that, so it uses SET: psql would pass startup options on to every role that `\connect` names.
+Parsing the script for passwords instead would miss variables, `\gexec` and included files.
 """
 
 from __future__ import annotations
