@@ -6,9 +6,10 @@ import subprocess
 import psycopg
 import pytest
 
-from tests.support.accounts.environment import try_sql
+from tests.support.accounts.environment import set_policy, try_sql
 from tests.support.accounts.privileges import CLOSE_FUNCTIONS, close_public_schema
 from tests.support.accounts.rotation import Account
+from tests.support.docs import timeouts
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, rows, section, spans, split_commands
 from tests.support.postgres.lock_chain import lock_chain
@@ -100,6 +101,30 @@ def test_blocking_login_is_listed_without_them(env, owner, login):
 
 
 @pytest.mark.rotated
+def test_timeout_of_the_role_is_shown_with_its_source(owner):
+    owner.annotate(role_settings=timeouts.ROLE_SETTINGS)
+    assert_shown(PAGE, timeouts.TITLE, query(owner, timeouts.TITLE))
+
+
+@pytest.mark.exhaustive
+def test_default_timeout_of_the_instance_has_the_source_database(env):
+    set_policy(env, database_defaults="statement_timeout=5min")
+    env.create_ready_tenant()
+    assert query_rows(Account(env), timeouts.TITLE) == [["5min", "database"]]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+@pytest.mark.parametrize("raised", timeouts.NARROW_FIXES)
+def test_narrow_fix_raises_the_timeout_for_no_other_session(env, owner, raised):
+    owner.annotate(role_settings=timeouts.ROLE_SETTINGS)
+    uri = timeouts.uri_of(env)
+    with raised(uri) as session, timeouts.connect(uri) as other:
+        assert timeouts.in_effect(session) == "10min"
+        assert timeouts.in_effect(other) == "30s"
+
+
+@pytest.mark.rotated
 def test_read_only_default_is_shown_with_its_source(env, owner):
     env.as_owner("ALTER DATABASE {me} SET default_transaction_read_only = on")
     with pytest.raises(psycopg.Error, match=READ_ONLY):
@@ -171,7 +196,7 @@ def test_owner_cancels_its_own_query(env, owner):
     with env.session(owner.credentials()) as other, env.session(owner.credentials()) as session:
         cancel = f"SELECT pg_cancel_backend({other.info.backend_pid})"
         plain = try_sql(session, cancel)
-        advised = try_sql(session, "BEGIN", statement(env, "SET LOCAL"), cancel, "COMMIT")
+        advised = try_sql(session, "BEGIN", statement(env, "SET LOCAL ROLE"), cancel, "COMMIT")
     assert plain == (DENIED if env.is_rotated else SUCCEEDED)
     assert advised == SUCCEEDED
 

@@ -16,9 +16,11 @@ from hooks_demo.servers.programs import programs
 from tests.support.accounts import secret_templates
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.docs import timeouts
 from tests.support.docs.examples import examples
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, rows, section
+from tests.support.postgres import pooler_recipe
 from tests.support.tools.programs import PYTHON
 
 PAGE = DOCS / "guides" / "connect.md"
@@ -42,6 +44,10 @@ CONNECT = {
     "pgjdbc": ("java", "java -cp postgresql.jar Connect.java"),
     "node-postgres": ("node", "node connect.mjs"),
     "postgres.js 3": ("node", "node postgres-js.mjs"),
+}
+REPEAT = {
+    "asyncpg": ("python", f"{PYTHON} repeat.py"),
+    "postgres.js 3": ("node", "node postgres-js-repeat.mjs"),
 }
 
 
@@ -187,3 +193,49 @@ def test_password_file_logs_in(secrets, authority, tmp_path):
     ended = run(["sh", "-ec", script.replace("/etc/", f"{tmp_path}/")], tmp_path)
     assert ended.stderr == ""
     assert_shown(PAGE, "Password file", ended.stdout.replace(secret["username"], "orders"))
+
+
+@pytest.mark.variants("release", keep="asyncpg")
+@pytest.mark.parametrize("driver", TABLE)
+def test_timeout_in_the_connection_string_reaches_the_server(secrets, build, driver):
+    """The programs print only their user, so the evidence is that the server rejects a value."""
+    (key,) = re.findall("`(.+?)`", TABLE[driver][0])
+    language, command = CONNECT[driver]
+    url = secrets["disable"][key] + timeouts.advised("&options=").replace("10min", "long")
+    ended = run(shlex.split(command), build(language), url)
+    if driver == "SQLAlchemy with asyncpg":
+        assert "unexpected keyword argument 'options'" in ended.stderr
+    else:
+        assert 'invalid value for parameter "statement_timeout": "long"' in ended.stderr
+
+
+@pytest.fixture(scope="module")
+def pooled_uri(openbao, authority, tmp_path_factory):
+    """Leads to a pooler that tracks no statements, and uses each server connection only once."""
+    settings = {"server_lifetime": 0}
+    if pooler_recipe.version() >= (1, 21):
+        settings["max_prepared_statements"] = 0
+    directory = tmp_path_factory.mktemp("pooled")
+    with (
+        pooler_recipe.pooled_environment(openbao, authority, directory, 60) as env,
+        pooler_recipe.Pooler(env.postgres, authority, **settings) as pooler,
+    ):
+        env.reset()
+        env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
+        env.create_ready_tenant()
+        yield env.secret()["uri"]
+
+
+@pytest.mark.parametrize("driver", REPEAT)
+def test_repeated_query_needs_the_setting_for_poolers(pooled_uri, build, authority, driver):
+    advice = dict(rows(section(pooler_recipe.PAGE, "Prepared statements")))[driver]
+    setting = re.search(r"(\w+)(?:=|: )(\w+)", advice).groups()
+    language, command = REPEAT[driver]
+    words = shlex.split(command)
+    variables = dict.fromkeys(("PGSSLROOTCERT", "NODE_EXTRA_CA_CERTS"), str(authority.ca_file))
+
+    plain = run(words, build(language), pooled_uri, **variables)
+    advised = run([*words, *setting], build(language), pooled_uri, **variables)
+
+    assert re.search(r'prepared statement "\w+" does not exist', plain.stderr)
+    assert advised.stdout.split() == ["0", "1", "2"], advised.stderr

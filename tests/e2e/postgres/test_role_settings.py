@@ -2,12 +2,14 @@
 
 from contextlib import closing
 
+import psycopg
 import pytest
 
 from hooks.clients.postgres.connecting import pooler as pooler_login
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.role_settings import most_hostile, other_warnings
 from tests.support.accounts.rotation import Account
+from tests.support.docs import timeouts
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
 
@@ -22,8 +24,8 @@ def shared_env(openbao, authority, tmp_path_factory, version):
 
 
 @pytest.fixture
-def pooler(env, authority):
-    with Pooler(env.postgres, authority) as started:
+def pooler(env, authority, request):
+    with Pooler(env.postgres, authority, **getattr(request, "param", {})) as started:
         env.annotate("shared", kind=INSTANCES, client_endpoint=started.address)
         yield started
 
@@ -62,3 +64,48 @@ def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, mo
     account.reconcile()
     assert other_warnings(account) is None
     assert env.secret()["port"] == str(pooler.port)
+
+
+@pytest.mark.parametrize(
+    ("pooler", "raised", "of_next_client"),
+    [
+        ({"default_pool_size": 1}, timeouts.for_transaction, "30s"),
+        ({"default_pool_size": 1}, timeouts.for_session, "10min"),
+        ({"default_pool_size": 1, "pool_mode": "session"}, timeouts.for_session, "30s"),
+    ],
+    indirect=["pooler"],
+)
+def test_only_a_sessions_timeout_in_transaction_mode_leaks(env, pooler, raised, of_next_client):
+    create(env, timeouts.ROLE_SETTINGS)
+    with raised(timeouts.uri_of(env)) as session:
+        assert session.info.port == pooler.port
+        assert timeouts.in_effect(session) == "10min"
+    with timeouts.connect(timeouts.uri_of(env)) as session:
+        assert timeouts.in_effect(session) == of_next_client
+
+
+@pytest.mark.usefixtures("pooler")
+@pytest.mark.parametrize("raised", [timeouts.in_connection_string, timeouts.in_environment])
+def test_timeout_of_a_pod_needs_the_direct_uri(env, raised):
+    account = create(env, timeouts.ROLE_SETTINGS)
+    account.annotate(secret_keys=f"direct: {timeouts.advised('$(direct-uri')}")
+    with pytest.raises(psycopg.OperationalError, match="unsupported startup parameter"):
+        raised(timeouts.uri_of(env))
+    with raised(timeouts.uri_of(env, "direct")) as session:
+        assert timeouts.in_effect(session) == "10min"
+
+
+@pytest.mark.usefixtures("pooler")
+@pytest.mark.parametrize("pooler", [{"ignore_startup_parameters": "options"}], indirect=True)
+def test_pooler_that_ignores_options_drops_the_timeout_of_a_pod(env):
+    create(env, timeouts.ROLE_SETTINGS)
+    with timeouts.in_connection_string(timeouts.uri_of(env)) as session:
+        assert timeouts.in_effect(session) == "30s"
+
+
+def test_raised_timeout_of_the_role_applies_after_reconnect(env, pooler):
+    account = create(env, timeouts.ROLE_SETTINGS)
+    account.annotate(role_settings=timeouts.advised("statement_timeout:"))
+    pooler.console(timeouts.advised("RECONNECT").replace("orders", env.name))
+    with timeouts.connect(timeouts.uri_of(env)) as session:
+        assert timeouts.in_effect(session) == "10min"
