@@ -4,6 +4,7 @@ import pytest
 
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
+from tests.support.accounts.environment import set_policy
 from tests.support.builders import merged
 from tests.support.docs.database_messages import assert_documented
 
@@ -98,3 +99,13 @@ def test_manual_change_is_reported(env, title):
     env.as_superuser(f"ALTER ROLE {env.name} {ROLE_CHANGES[title]}")
     env.settle()
     assert_documented(env, title, env.ready())
+
+
+def test_attribute_of_a_group_cannot_be_allowed(env):
+    """A rule of docs/reference/drift.md."""
+    group = f"{env.name}_group"
+    set_policy(env, allowed_role_attributes=f"{env.name}=BYPASSRLS, {group}=BYPASSRLS")
+    env.create_ready_tenant()
+    env.as_superuser(f"CREATE ROLE {group} BYPASSRLS ROLE {env.name}")
+    env.settle()
+    assert f'is a member of "{group}"' in env.ready()["message"]

@@ -64,6 +64,11 @@ def test_change_to_a_ready_tenant_is_reported_as_shown(env, cause, title, index)
     assert_status_shown(title, env.status(), index)
 
 
+def give_role_to_another_tenant(env):
+    env.make_tenant("shop", database=f"{env.name}_shop", loginRole=env.name)
+    env.settle("shop")
+
+
 def register_in_another_namespace(env):
     env.make_tenant("other", database=env.name)
     env.settle("other")
@@ -80,7 +85,8 @@ def register_in_another_namespace(env):
             0,
         ),
         "registered name": (register_in_another_namespace, "The name is taken", 0),
-        "database": (lambda env: env.as_superuser("CREATE DATABASE {me}"), "The name is taken", 1),
+        "database": (lambda env: env.as_superuser("CREATE DATABASE {me}"), "The name is taken", 2),
+        "role": (give_role_to_another_tenant, "The name is taken", 1),
         "path": (lambda env: env.put(a="b"), "The path in OpenBao has another owner", 0),
     },
 )

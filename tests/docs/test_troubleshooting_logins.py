@@ -1,6 +1,5 @@
 """Each cause in troubleshooting-logins.md produces the message that the page shows."""
 
-import re
 import socket
 
 import pytest
@@ -13,8 +12,8 @@ from tests.support.accounts.login_advice import open_schema
 from tests.support.accounts.privileges import attempt, close_public_schema, entry
 from tests.support.accounts.rotation import Account
 from tests.support.docs.advice import psql
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, sql_blocks
+from tests.support.docs.quotes import assert_quoted
 
 PAGE = DOCS / "operate" / "troubleshooting-logins.md"
 
@@ -50,7 +49,7 @@ def test_login_without_hba_entry(env):
     env.make_login()
     env.settle_login()
     login = env.login_manifest()
-    assert_shown(PAGE, "pg_hba.conf does not admit the login", reported(env, login))
+    assert_quoted(PAGE, "pg_hba.conf does not admit the login", reported(env, login))
 
 
 def test_missing_tenant(env):
@@ -59,7 +58,7 @@ def test_missing_tenant(env):
     env.wait(60)
     env.settle_login()
     login = env.login_manifest()
-    assert_shown(PAGE, "The login's Tenant is not ready", reported(env, login))
+    assert_quoted(PAGE, "The login's Tenant is not ready", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
@@ -70,7 +69,7 @@ def test_too_many_logins(env):
     env.make_login()
     env.settle_login()
     login = env.login_manifest()
-    assert_shown(PAGE, "The Tenant has too many logins", reported(env, login))
+    assert_quoted(PAGE, "The Tenant has too many logins", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
@@ -78,7 +77,7 @@ def test_open_schema(env):
     open_schema(env)
     env.settle_login()
     login = env.login_manifest()
-    assert_shown(PAGE, "PUBLIC can create objects", reported(env, login))
+    assert_quoted(PAGE, "PUBLIC can create objects", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
@@ -88,7 +87,7 @@ def test_open_migration(env):
         migration.execute("BEGIN; CREATE TABLE invoices ()")
         env.settle_login()
         login = env.login_manifest()
-    assert_shown(PAGE, "A login waits for a migration", reported(env, login))
+    assert_quoted(PAGE, "A login waits for a migration", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
@@ -99,8 +98,7 @@ def test_revoked_privilege(env):
     env.settle_login()
     login = env.login_manifest()
     message = reported(env, login, "PrivilegesMatch")
-    message = re.sub(r"(?<=reapply-privileges=)\w+", "r5c1e07a2", message)  # differs per login
-    assert_shown(PAGE, "A login lacks privileges", message)
+    assert_quoted(PAGE, "A login lacks privileges", message)
 
 
 @pytest.mark.usefixtures("account")
@@ -109,7 +107,7 @@ def test_table_of_another_role(env):
     env.as_superuser("CREATE TABLE credit_notes ()", database=env.name)
     env.settle_login()
     message = reported(env, env.login_manifest(), "PrivilegesMatch")
-    assert_shown(PAGE, "Another role owns a table", message)
+    assert_quoted(PAGE, "Another role owns a table", message)
 
 
 @pytest.mark.usefixtures("account")
@@ -128,7 +126,7 @@ def test_login_reads_a_table_after_its_transfer_and_the_annotation(env):
 @pytest.mark.usefixtures("account")
 def test_absent_table(env):
     login = env.create_ready_login("relay", access="Custom", grants=[entry("public", "outbox")])
-    assert_shown(PAGE, "A listed table does not exist", reported(env, login, "PrivilegesMatch"))
+    assert_quoted(PAGE, "A listed table does not exist", reported(env, login, "PrivilegesMatch"))
 
 
 @pytest.mark.usefixtures("account")
@@ -137,38 +135,38 @@ def test_large_object(env):
     attempt(env, "SELECT lo_create(7)")
     env.settle_login()
     login = env.login_manifest()
-    assert_shown(PAGE, "A login owns large objects", reported(env, login, "PrivilegesMatch"))
+    assert_quoted(PAGE, "A login owns large objects", reported(env, login, "PrivilegesMatch"))
 
 
 def test_unhandled_revocation(env, account):
     env.force_spec(extensions=["-- none --"])
     account.annotate(rotate_now="incident-4711")
-    assert_shown(PAGE, "A revocation does not complete", rotation_of(env))
+    assert_quoted(PAGE, "A revocation does not complete", rotation_of(env))
 
 
 def test_client_of_previous_role(env, account):
     with env.session(account.credentials()):
         account.rotate_twice()
-    assert_shown(PAGE, "The previous role still has connections", rotation_of(env))
+    assert_quoted(PAGE, "The previous role still has connections", rotation_of(env))
 
 
 @pytest.mark.usefixtures("only_owner_admitted")
 def test_slot_without_hba_entry(env, account):
     account.start()
-    assert_shown(PAGE, "pg_hba.conf does not admit a slot", rotation_of(env))
+    assert_quoted(PAGE, "pg_hba.conf does not admit a slot", rotation_of(env))
 
 
 def test_custom_setting(env, account):
     env.as_superuser("ALTER ROLE {me} SET app.region = 'eu'")
     account.start()
-    assert_shown(PAGE, "A slot needs an attribute or a setting", rotation_of(env))
+    assert_quoted(PAGE, "A slot needs an attribute or a setting", rotation_of(env))
 
 
 def test_grant_to_slot(env, account):
     account.start()
     account.sql("CREATE TABLE invoices (); GRANT SELECT ON invoices TO SESSION_USER")
     account.reconcile()
-    assert_shown(PAGE, "A slot has privileges or objects", rotation_of(env))
+    assert_quoted(PAGE, "A slot has privileges or objects", rotation_of(env))
 
 
 def test_grant_to_slot_in_another_database(env, account):
@@ -176,7 +174,7 @@ def test_grant_to_slot_in_another_database(env, account):
     env.as_superuser("CREATE SCHEMA {aside}", f"GRANT USAGE ON SCHEMA {{aside}} TO {slot.name}")
     account.annotate(rotate_every=None)
     account.next_interval()
-    assert_shown(PAGE, "A slot cannot be dropped", rotation_of(env))
+    assert_quoted(PAGE, "A slot cannot be dropped", rotation_of(env))
 
 
 def test_unreachable_pooler(env):
@@ -187,4 +185,4 @@ def test_unreachable_pooler(env):
         env.make_tenant()
         env.settle()
         tenant = env.tenant()
-    assert_shown(PAGE, "The pooler does not respond", reported(env, tenant))
+    assert_quoted(PAGE, "The pooler does not respond", reported(env, tenant))

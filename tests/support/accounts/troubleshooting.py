@@ -2,20 +2,18 @@
 
 import re
 
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import TROUBLESHOOTING
+from tests.support.docs.quotes import assert_quoted
 from tests.support.results import Status
 
 _TENANT_NAME = re.compile(r"\b(NAME|t[0-9a-f]{10})\b")
-_KEPT_ROLE = re.compile(r"kept-\d+-")  # the name contains an OID
 
 
 def assert_status_shown(title, status, index=0):
-    """Assert that a section shows this reason and message, for a Tenant named `orders`."""
+    """Assert that the page quotes this reason and message, for a Tenant named `orders`."""
     reason, message = status
     printed = _TENANT_NAME.sub("orders", f"{reason}: {message}")
-    printed = _KEPT_ROLE.sub("kept-16882-", printed)
-    assert_shown(TROUBLESHOOTING, title, printed, index)
+    assert_quoted(TROUBLESHOOTING, title, printed, index)
 
 
 def status_of(response):
