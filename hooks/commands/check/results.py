@@ -13,8 +13,9 @@ KUBERNETES = "Kubernetes"
 METACONTROLLER = "Metacontroller"
 """Its CRDs are installed, and its Pods are ready."""
 METACONTROLLER_SCOPE = "MetacontrollerScope"
-"""Each of our controllers matches the `--target-label-selector`, if any, of an instance that does
-not share its leader lease with another product's. An instance that matches none is not checked.
+"""A Metacontroller selects each of our controllers: its `--target-label-selector`, if it has one,
+matches the controller, and it does not share its leader lease with another product's
+Metacontroller. One that matches none of our controllers is not checked.
 """
 METACONTROLLER_VERSION = "MetacontrollerVersion"
 """Its image tag is 4.17.2 or later."""
@@ -50,8 +51,8 @@ NETWORK_POLICY = "NetworkPolicy"
 HOOK_REQUESTS = "HookRequests"
 """The Secrets have the hook token and the CA, and no `SyncError` Event of the last ten minutes
 reports status 401 or an x509 error. A later sync, or a restart of Metacontroller, supersedes an
-Event. Teams can write Events, so only one of an Instance fails this, and only if no sync has
-worked since the Secrets changed; any other is at most a warning.
+Event. Teams can write Events, so the check fails only for an Instance's Event, and only if no sync
+has worked since the Secrets changed. Any other Event causes at most a warning.
 """
 PLUGIN = "Plugin"
 """The plugin and the controller have the same version."""
