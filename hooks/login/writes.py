@@ -173,14 +173,25 @@ class RemoveEarlier:
         row = self.row
         if row.state != "deleting":
             admin.logins.rows.mark(row.uid, state="deleting", was=frozenset({"planned", "managed"}))
-        role = admin.logins.roles.role(row.role)
-        if role is not None and role.oid == row.role_oid:
-            admin.logins.roles.administer_role(row.role)
-            admin.logins.roles.forbid_login(row.role)
-            TakeRights(row.role, self.owner)(session)
-        if row.role_oid is not None and (role is None or role.oid == row.role_oid):
-            admin.logins.roles.drop_role(row.role, oid=row.role_oid)  # its slots can outlast it
+        self._drop_roles(session)
         credential = credentials.read(row.kv_path)
         if credential is not None and credential.owner.get("tenant-uid") == row.uid:
             credentials.destroy(row.kv_path)
         admin.logins.rows.delete_row(row.uid)
+
+    def _drop_roles(self, session: AccountSession) -> None:
+        roles = session.admin().logins.roles
+        name = self.row.role
+        role = roles.role(name)
+        if role is not None and role.oid == self.row.role_oid:
+            roles.administer_role(name)
+            roles.forbid_login(name)
+            TakeRights(name, self.owner)(session)
+            roles.drop_role(name, oid=role.oid)
+            return
+        # The original role is gone, or another has its name, but its slots can still log in.
+        slots = roles.slots_of(name)
+        for slot in slots:  # first, so that one that cannot be dropped does not keep the other open
+            roles.forbid_login(slot)
+        for slot, oid in slots.items():
+            roles.drop_role(slot, oid=oid)
