@@ -28,6 +28,7 @@ def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
     server = facts.account.server
     credential = facts.account.credential
+    # Without a row, only the credential names the role, which could otherwise be overlooked.
     is_stored = isinstance(credential, StoredCredential) and credential.credentials is not None
     is_absent = isinstance(server, Snapshot) and server.row is None and server.role is None
     # If the server has the Tenant, it was restored from a backup that predates this login.
@@ -56,6 +57,7 @@ def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
             "to keep it, rename it",
         )
     replaced = isinstance(left.instance, Instance) and row.instance_uid != left.instance.uid
+    # DeletionRecorded refuses this too, but advises dropping a role that may still be in use.
     if replaced and isinstance(facts.tenant_row, Row) and facts.tenant_row.state == "managed":
         fix = left.recovery.instance_replaced.with_caution()
         if facts.tenant_row.uid != facts.tenant_uid:

@@ -23,6 +23,7 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
     """The role is not that of a previous PostgreSQLLogin of this name."""
     account = facts.account
     for row in account.server.conflicts:
+        # A row also conflicts if it has only the same role name, and is then another login's.
         if row.database != facts.owner.database or not facts.spec.identity.has_name_of(row):
             continue
         if row.state == "deleting" or row.role_oid is None:

@@ -53,6 +53,7 @@ def _revoke_memberships(facts: LoginFacts) -> Iterator[Act[Provision]]:
         return
     owner = facts.owner.role
     for each in facts.inherited:
+        # Revoking an indirect membership would take an unrelated role from the owner.
         if each.is_direct and each.is_revocable:
             message = f"revoking role {facts.account.row.role!r} from role {owner!r}"
             yield Act(RevokeMembership(each, owner), PROVISIONING_FAILED, message)
@@ -66,6 +67,7 @@ def _revoke_privileges(facts: LoginFacts) -> Iterator[Act[Provision]]:
     is_new_level = row.access != access.name
     is_downgrade = is_new_level and access.name == "ReadOnly"
     message = f"revoking the privileges of role {row.role!r} that exceed {access}"
+    # GiveRights also grants, which must wait for the other gates in a new role or database.
     if row.was_enabled and is_downgrade and row.rights_in == owner.database_oid:
         yield _set_access(facts)
     # ReadWrite includes every privilege of a list, except those on functions.

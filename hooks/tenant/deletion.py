@@ -109,6 +109,7 @@ def retain(
         row = session.accounts().rows.row(action.uid)
         if row is not None and row.state == "deleting":
             return False
+        # The lock's holder may still be creating the role of a row that would be discarded.
         if row is not None and row.state != "unmanaged" and locked:
             action(session)
             on_effect(action, "ok")

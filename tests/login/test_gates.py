@@ -3,84 +3,49 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 
-from hooks.account import sync
-from hooks.account.credential.facts import CredentialFacts
-from hooks.account.facts import AccountFacts
-from hooks.account.secret.facts import SecretFacts
+from hooks.account.ownership.registration import InsertRow
 from hooks.account.server import Previous
-from hooks.clients import Row, Snapshot
+from hooks.clients import Row
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
-from hooks.core.reads import ABSENT, UNREAD, Found
+from hooks.core.instance_options import InstanceOptions
+from hooks.core.reads import ABSENT, Found
+from hooks.login import status
 from hooks.login.facts import LoginFacts
 from hooks.login.gates import PROVISIONING_GATES
-from hooks.login.spec import LoginSpec, parse
 from hooks.login.writes import GiveRights, RemoveEarlier
+from tests.support.accounts.login_facts import (
+    MARKS,
+    OWN,
+    SERVER,
+    STORED,
+    evaluate,
+    seen,
+    spec,
+    with_account,
+)
 from tests.support.builders import (
-    CONFIG,
-    CREDENTIAL,
-    DATABASE,
     NOW,
     OBSERVED_INSTANCE,
-    OWNER,
     ROLE,
     ROW,
-    login,
     tenant,
 )
 from tests.support.manifests.files import schema
 from tests.support.tables import rows
 
-
-def spec(**changes: object) -> LoginSpec:
-    parsed = parse(login(spec=changes), CONFIG)
-    assert isinstance(parsed, LoginSpec), parsed
-    return parsed
-
-
-OWN = Row(
-    uid="login-1",
-    instance_uid="instance-1",
-    instance_name="shared",
-    namespace="team-a",
-    name="reader",
-    database="orders",
-    role="orders_reader",
-    kv_path="postgresql/team-a/orders/reader",
-    secret_name="reader-login",
-    state="managed",
-    role_oid=ROLE.oid,
-    was_enabled=True,
-    access="ReadOnly",
-    rights_in=DATABASE.oid,
-)
-MARKS = OWNER | {"tenant-uid": "login-1", "tenant-name": "reader"}
-STORED = replace(
-    CREDENTIAL,
-    owner=MARKS,
-    credentials=replace(CREDENTIAL.credentials or 1, username="orders_reader"),
-)
-SERVER = Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin")
 EARLIER = replace(OWN, uid="login-0", state="deleting")
-evaluate = partial(sync.evaluate, PROVISIONING_GATES)
+UNREGISTERED = replace(SERVER, row=None, role=None)
+DELETED_TENANT = tenant(metadata={"deletionTimestamp": NOW.isoformat()})
+LIMITED_INSTANCE = replace(OBSERVED_INSTANCE, options=InstanceOptions(max_logins=1))
 
 
-def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> LoginFacts:
-    """Return a login that has its privileges, and no ExternalSecret yet."""
-    facts = replace(LoginFacts(spec(), tenant(), ROW, instance=OBSERVED_INSTANCE), **changes)
-    account = AccountFacts(
-        spec=facts.spec.account(ROW),
-        previous=Previous("Ready", has_data=False, ready={}),
-        now=NOW.timestamp(),
-        instance=OBSERVED_INSTANCE,
-        server=server or replace(SERVER, row=row),
-        vault=CredentialFacts(STORED),
-        secrets=SecretFacts(OWN.uid, None, None),
-        live=live,
-    )
-    return replace(facts, observation=account)
+def new(*conflicts, role=None, credential=None, **changes) -> LoginFacts:
+    """Return a login before its first sync, whose names these rows claim."""
+    server = replace(UNREGISTERED, conflicts=conflicts, role=role)
+    facts = seen(server=server, credential=credential, **changes)
+    return with_account(facts, previous=Previous("", has_data=False, ready={}))
 
 
 @rows(
@@ -92,12 +57,32 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
             "TenantFound",
             "DependencyUnavailable",
         ),
+        "a Tenant that is being deleted": (
+            seen(tenant=DELETED_TENANT),
+            "TenantFound",
+            "TenantNotReady",
+        ),
         "no Instance": (seen(instance=ABSENT), "InstanceReady", "InstanceNotReady"),
         "a Tenant without a row": (seen(tenant_row=ABSENT), "TenantReady", "TenantNotReady"),
         "a Tenant without a database": (
             seen(tenant_row=replace(ROW, was_enabled=False)),
             "TenantReady",
             "TenantNotReady",
+        ),
+        "a database that is being deleted": (
+            seen(tenant_row=replace(ROW, state="deleting")),
+            "TenantReady",
+            "TenantNotReady",
+        ),
+        "a database that was dropped": (
+            seen(server=replace(SERVER, database=None)),
+            "TenantReady",
+            "TenantNotReady",
+        ),
+        "a role of another database": (
+            seen(replace(OWN, database="other")),
+            "TenantReady",
+            "Conflict",
         ),
         "another database of this name": (
             seen(tenant_row=replace(ROW, database_oid=7)),
@@ -119,6 +104,29 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
             "NamesAllowed",
             "InvalidSpec",
         ),
+        "other logins that cannot be counted": (
+            with_account(
+                new(others=Unavailable("PostgreSQL", "silent")), instance=LIMITED_INSTANCE
+            ),
+            "WithinQuota",
+            "InstanceNotReady",
+        ),
+        "a role on another Instance": (
+            new(credential=replace(STORED, owner=MARKS | {"instance": "other"})),
+            "Registered",
+            "Conflict",
+        ),
+        "an unregistered role of this name": (new(role=ROLE), "Registered", "Conflict"),
+        "a role name that another login has registered": (
+            new(replace(OWN, uid="other", name="other")),
+            "Registered",
+            "Conflict",
+        ),
+        "a credential that cannot be read": (
+            seen(server=UNREGISTERED, credential=Unavailable("OpenBao", "sealed")),
+            "Registered",
+            "DependencyUnavailable",
+        ),
         "another role than before": (
             seen(spec=replace(spec(), role="other")),
             "Registered",
@@ -128,6 +136,11 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
             seen(server=replace(SERVER, role=None)),
             "RoleReady",
             "Conflict",
+        ),
+        "memberships that cannot be read": (
+            seen(inherited=Unavailable("PostgreSQL", "silent")),
+            "OwnerIsolated",
+            "InstanceNotReady",
         ),
         "everything": (seen(), "ExternalSecretObserved", "Reconciling"),
     },
@@ -159,6 +172,44 @@ def test_previous_login_leftovers_are_removed_only_for_live_login() -> None:
         EARLIER, ROW
     )
     assert not isinstance(evaluate(seen(server=server, live=Found(value=False))).verdict, Act)
+
+
+@rows(
+    "row",
+    {
+        "another database": replace(EARLIER, database="other"),
+        "another name": replace(EARLIER, name="other"),
+        "another namespace": replace(EARLIER, namespace="team-b"),
+        "a predecessor whose deletion never began": replace(EARLIER, state="managed"),
+    },
+)
+def test_role_of_another_login_is_not_removed(row: Row) -> None:
+    decision = evaluate(new(row, role=ROLE))
+    assert decision.action is None
+    assert decision.verdict.reason == "Conflict"
+
+
+@rows("credential", {"with its password": STORED, "without a password": None})
+def test_login_that_a_restored_server_lacks_is_registered_again(credential) -> None:
+    decision = evaluate(seen(server=UNREGISTERED, credential=credential))
+    assert isinstance(decision.action, InsertRow)
+
+
+@rows(
+    ("facts", "is_maintained"),
+    {
+        "as recorded": (seen(), True),
+        "no Tenant": (seen(tenant=None), False),
+        "a role of another database": (seen(replace(OWN, database="other")), False),
+        "another role of this name": (seen(replace(OWN, role_oid=7)), False),
+        "a database of another namespace": (
+            seen(tenant_row=replace(ROW, namespace="team-b")),
+            False,
+        ),
+    },
+)
+def test_secret_is_maintained_only_for_the_database_of_its_tenant(facts, is_maintained) -> None:
+    assert status.report(facts).owns_database is is_maintained
 
 
 def test_crd_phases_match_gate_phases() -> None:

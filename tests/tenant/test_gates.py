@@ -24,8 +24,9 @@ from hooks.clients import (
 from hooks.clients.postgres.databases.requirements import with_required
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
-from hooks.core.instance_options import ALLOWED_NAMESPACES
+from hooks.core.instance_options import ALLOWED_NAMESPACES, InstanceOptions
 from hooks.core.reads import ABSENT, Found
+from hooks.tenant import status
 from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
 from hooks.tenant.extensions import CreateExtension, RecordExtensions
 from hooks.tenant.facts import TenantFacts
@@ -444,6 +445,41 @@ def test_database_gate_verifies_ownership_and_access(
 ) -> None:
     seen = facts(server=server(row=own, database=database))
     assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", expected)
+
+
+@rows(
+    ("database", "harmful"),
+    {
+        "taking an unrecorded database": (replace(DATABASE, oid=1, owner_oid=2), "OWNER TO"),
+        "replacing a renamed database with an empty one": (None, "--apply lost"),
+    },
+)
+def test_status_gives_no_harmful_advice_after_a_rename(database, harmful) -> None:
+    seen = facts(server=server(database=database, renamed_database="aside"))
+    assert harmful not in evaluate(seen).verdict.message
+
+
+def test_database_stays_closed_while_its_defaults_are_invalid() -> None:
+    options = InstanceOptions(invalid=frozenset({"database_defaults"}))
+    seen = facts(
+        instance=replace(OBSERVED_INSTANCE, options=options),
+        server=server(row=CLOSED, role=replace(ROLE, can_login=False)),
+    )
+    assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", "InstanceNotReady")
+
+
+@rows(
+    ("database", "is_maintained"),
+    {
+        "as-recorded": (DATABASE, True),
+        "dropped": (None, False),
+        "recreated-by-hand": (replace(DATABASE, oid=1), False),
+        "other-owner": (replace(DATABASE, owner_oid=1), False),
+    },
+)
+def test_secret_is_maintained_only_for_the_recorded_database(database, is_maintained) -> None:
+    seen = facts(server=server(database=database))
+    assert status.report(seen).owns_database is is_maintained
 
 
 BY_ADMIN = Available("pg_trgm", by_owner=False)

@@ -214,6 +214,15 @@ def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> 
         env.delete()
 
 
+def test_credential_of_another_instance_is_not_projected(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.set_ownership(**{**env.credential().owner, "instance-uid": "another"})
+    env.remove(EXTERNAL_SECRET, env.child())
+    env.settle()
+    assert env.reason() == "Conflict"
+    assert env.resources().isdisjoint({"ExternalSecret", "Secret"})
+
+
 # Removed resources
 
 NOT_OURS = (

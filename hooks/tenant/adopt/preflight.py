@@ -51,6 +51,7 @@ def problems(
     yield from _check_password(facts, draft, findings)
     yield from _check_extensions(tenant, findings)
     yield from access.problems(findings)
+    # Unless its salt is recorded, a sync would replace the verifier that poolers have stored.
     if draft.has_step("imported") and findings.verified and not findings.can_record_salt:
         yield "the registry must be migrated first: see the status of the PostgreSQLInstance"
     if _has_foreign_credential(facts, draft, owners):
@@ -120,6 +121,7 @@ def _check_password(facts: AccountFacts, draft: Plan, findings: Findings) -> Ite
     name = facts.spec.role
     supplied = findings.choices.password
     challenge = findings.challenge
+    # The stored password is accepted, so that an interrupted import can be repeated.
     if supplied and draft.former and supplied != _stored_password(facts):
         yield "--password-stdin only applies to an import, but the database is registered"
     elif isinstance(challenge, EffectError):

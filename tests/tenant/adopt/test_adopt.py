@@ -74,6 +74,14 @@ def step_names(facts: TenantFacts) -> list[StepName]:
             observed(None, conflicts=(RETAINED,), database=None),
             ["lost"],
         ),
+        "dropped-and-the-status-is-lost": (
+            observed(database=None, previous=FRESH.previous),
+            ["lost"],
+        ),
+        "never-registered": (
+            builders.facts(FRESH, server=Snapshot(None, role=ROLE, database=DATABASE)),
+            ["imported", "credential"],
+        ),
         "retained-in-another-namespace": (
             observed(None, conflicts=(replace(RETAINED, namespace="team-b"),), credential=None),
             ["moved"],

@@ -45,6 +45,18 @@ def recreated(*conflicts, credential=STORED, **changes):
         "database": (recreated(replace(RETAINED, database="old")), "spec.database was 'old'"),
         "role": (recreated(replace(RETAINED, role="old")), "spec.loginRole was 'old'"),
         "managed row": (recreated(replace(RENAMED, state="managed")), f"{OLD_SECRET} the registry"),
+        "its own row": (
+            builders.facts(
+                server=replace(
+                    OBSERVED_SERVER, row=replace(RENAMED, uid=ROW.uid, instance_uid="instance-0")
+                )
+            ),
+            f"{OLD_SECRET} the registry",
+        ),
+        "base path": (
+            recreated(replace(RETAINED, kv_path="old/team-a/orders")),
+            "OPENBAO_BASE_PATH to 'old'",
+        ),
         "existing Secret": (recreated(RENAMED, secret=builders.SECRET), f"{OLD_SECRET} the name"),
         "registered Secret": (recreated(NEIGHBOUR, RENAMED), f"{OLD_SECRET} the name"),
         "empty vault": (recreated(RENAMED, credential=None), f"{OLD_SECRET} OpenBao lacks"),

@@ -1,0 +1,124 @@
+"""The decisions on a login's privileges: what is revoked at once, and when it is not Ready."""
+
+from dataclasses import replace
+
+from hooks.account.role.probes import Probes
+from hooks.account.secret.facts import SecretFacts
+from hooks.clients import Membership, Privileges, SessionInfo
+from hooks.clients.postgres.errors import PreloadFailed
+from hooks.clients.postgres.privileges.model import Grant, ObjectGroup
+from hooks.core.decision import Met
+from hooks.core.errors import Denied, Unavailable
+from hooks.core.reads import UNREAD
+from hooks.login.privileges import privileges_usable, urgent
+from hooks.login.writes import GiveRights, NarrowPrivileges, RevokeMembership, RevokeUnlisted
+from tests.support.accounts.login_facts import OWN, seen, spec, with_account
+from tests.support.accounts.privileges import entry
+from tests.support.builders import ROW, SECRET
+from tests.support.tables import rows
+
+DOWN = Unavailable("PostgreSQL", "timed out")
+CLOSED = Denied("PostgreSQL", "permission denied for the database")
+SESSION = SessionInfo(OWN.role, OWN.database, frozenset())
+WRITER = replace(OWN, access="ReadWrite")
+CUSTOM = replace(OWN, access="Custom")
+READ_WRITE = spec(access="ReadWrite")
+LIST = spec(access="Custom", grants=[entry("public", "listed")])
+MEMBERSHIP = Membership(OWN.role, OWN.role, is_revocable=True)
+
+
+def granted(privilege, kind, grantee=OWN.role):
+    """Return an object with a privilege that the spec does not include."""
+    return ObjectGroup(
+        kind, ("app",), ROW.role, frozenset(), (Grant(privilege, grantee, ROW.role),)
+    )
+
+
+CONNECT = replace(granted("CONNECT", "DATABASE"), included=frozenset({"CONNECT"}))
+INSERT = granted("INSERT", "TABLE")
+FUTURE_INSERT = replace(INSERT, scope="default")
+EXECUTE = granted("EXECUTE", "ROUTINE")
+
+
+def holding(*groups, row=OWN, **changes):
+    """Return a login for which the catalog shows these objects."""
+    facts = seen(row, **changes)
+    privileges = Privileges(OWN.role, OWN.database, ROW.role, facts.access, groups)
+    return replace(facts, privileges=privileges)
+
+
+@rows(
+    ("facts", "action"),
+    {
+        "a downgrade": (seen(WRITER), GiveRights),
+        "a downgrade while memberships cannot be read": (seen(WRITER, inherited=DOWN), GiveRights),
+        "defaults beyond the level": (holding(FUTURE_INSERT), NarrowPrivileges),
+        "defaults beyond the list": (holding(FUTURE_INSERT, row=CUSTOM, spec=LIST), RevokeUnlisted),
+        "an unlisted table": (holding(INSERT, row=CUSTOM, spec=LIST), RevokeUnlisted),
+        "a function of the previous list": (
+            holding(EXECUTE, row=replace(CUSTOM, had_function_grants=True), spec=READ_WRITE),
+            RevokeUnlisted,
+        ),
+        "the owner's membership": (seen(inherited=frozenset({MEMBERSHIP})), RevokeMembership),
+    },
+)
+def test_excess_is_revoked_despite_other_problems(facts, action):
+    assert [type(each.action) for each in urgent(facts)] == [action]
+
+
+@rows(
+    "facts",
+    {
+        "an upgrade": seen(spec=READ_WRITE),
+        "a role that never had LOGIN": seen(replace(WRITER, was_enabled=False)),
+        "a database in which it had no privileges": seen(replace(WRITER, rights_in=7)),
+    },
+)
+def test_nothing_is_granted_before_the_other_checks_pass(facts):
+    assert list(urgent(facts)) == []
+
+
+@rows(
+    "facts",
+    {
+        "the owner's grant": holding(INSERT),
+        "the owner's grant after a list of functions": holding(
+            INSERT, row=replace(OWN, had_function_grants=True)
+        ),
+        "a membership in another role": seen(
+            inherited=frozenset({replace(MEMBERSHIP, through="group")})
+        ),
+        "a membership that a superuser granted": seen(
+            inherited=frozenset({replace(MEMBERSHIP, is_revocable=False)})
+        ),
+        "another role of this name": seen(replace(WRITER, role_oid=7)),
+    },
+)
+def test_what_the_login_does_not_manage_is_not_revoked(facts):
+    assert list(urgent(facts)) == []
+
+
+@rows(
+    ("facts", "probe", "is_usable"),
+    {
+        "as specified": (holding(CONNECT), SESSION, True),
+        "no CONNECT": (holding(), SESSION, False),
+        "PUBLIC can create objects": (
+            holding(CONNECT, granted("CREATE", "SCHEMA", grantee=None)),
+            SESSION,
+            False,
+        ),
+        "the privileges cannot be read": (seen(privileges=DOWN), SESSION, False),
+        "the database is closed": (seen(privileges=CLOSED), UNREAD, False),
+        "sessions cannot start": (
+            holding(CONNECT),
+            PreloadFailed("PostgreSQL", "no library"),
+            False,
+        ),
+    },
+)
+def test_login_is_ready_only_if_it_can_use_the_database_safely(facts, probe, is_usable):
+    published = with_account(
+        facts, secrets=SecretFacts(OWN.uid, None, SECRET), probes=Probes(probe)
+    )
+    assert isinstance(privileges_usable(published), Met) is is_usable
