@@ -21,11 +21,12 @@ _SECRET_VALUES: tuple[tuple[re.Pattern[str], str], ...] = (
     (re.compile(r"(?i)\b(bearer|basic)\s+[\w.~+/=-]{6,}"), rf"\1 {MASK}"),
     # The password in a URL, such as `postgresql://orders:PASSWORD@host`.
     (re.compile(r"(?i)\b(\w+://[^\s:/@]*):[^\s/]+@"), rf"\1:{MASK}@"),
-    # The value in `password=abc` or `"token": "abc"`, also with escaped quotes.
+    # The value in `password=abc` or `"token": "abc"`, also with escaped quotes or cut off.
     (
         re.compile(
             r"(?i)(password|passwd|token|secret|secret_id)(\s*=\s*|\\?[\"']\s*:\s*)"
-            r"('[^']*'|\\?\"[^\"]*\"|[^\s'\"\\,;&}]+)"
+            r"('(?:[^'\\]|\\.)*+'?|\"(?:[^\"\\]|\\.)*+\"?|\\\"[^\"]*+\"?|[^\s'\"\\,;&}]+)",
+            re.S,
         ),
         rf"\1\2{MASK}",
     ),
