@@ -24,7 +24,6 @@ from hooks.ingestion.spec.model import Owner, Spec
 from hooks.ingestion.supervisors.stored import StoredOffsets
 from hooks.ingestion.timing import retry_delay
 from hooks.shared.manifests import Manifest
-from hooks.shared.masking import MASK
 
 MAX_MESSAGE_BYTES = 4096
 """Bytes of a Druid message that the status keeps."""
@@ -217,7 +216,9 @@ class Facts:
 
     def redact(self, text: str) -> str:
         """Return a Druid message without secrets, truncated for the status."""
+        password = ""
         if isinstance(self.connection, ResolvedConnection) and self.connection.credentials:
-            text = text.replace(self.connection.credentials.password, MASK)
-        text = text if self.is_deleting else hide(text, self.desired.document)
+            password = self.connection.credentials.password
+        content = {} if self.is_deleting else self.desired.document
+        text = hide(text, content, password)
         return text.encode(errors="replace")[:MAX_MESSAGE_BYTES].decode(errors="ignore")

@@ -1,17 +1,23 @@
 """Credentials in free-form maps, URLs and SQL stay out of the status, also after an upgrade."""
 
 import json
+from decimal import Decimal
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from hooks.clients.druid.values import BasicAuth
+from hooks.ingestion.facts import MAX_MESSAGE_BYTES
 from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC
 from hooks.ingestion.spec.masking import hide, masked
 from hooks.shared.masking import HARMLESS_KEY, MASK
+from hooks_demo.druid.server import Fault
 from tests.support.druid.credentials import (
+    IRREGULAR_JSON,
     MARKER,
     NUMBER,
+    POSITIONS,
     S3,
     extern,
     statements,
@@ -19,6 +25,7 @@ from tests.support.druid.credentials import (
     with_credentials,
 )
 from tests.support.druid.environment import BATCH, KAFKA, edited
+from tests.support.tables import rows
 
 STREAM = json.dumps(with_credentials(json.loads(KAFKA)))
 SOURCE = {"type": "http", "uris": ["https://files/a"], "requestHeaders": {"X-Auth": MARKER}}
@@ -54,6 +61,106 @@ def test_boolean_property_is_not_searched_for_in_messages():
     assert hide("rollup is true", {"config": {"use.latest.version": "true"}}) == "rollup is true"
 
 
+@rows(("given", "expected"), POSITIONS)
+def test_credential_is_masked_by_its_position(given, expected):
+    assert masked(given) == expected
+
+
+@rows(("given", "expected"), POSITIONS)
+def test_credential_in_a_statement_is_masked_by_its_position(given, expected):
+    assert masked({"query": extern(given)}) == {"query": extern(expected)}
+
+
+@rows(("given", "expected"), IRREGULAR_JSON)
+def test_irregular_json_in_a_statement_is_masked(given, expected):
+    assert masked({"query": given}) == {"query": expected}
+
+
+def test_decimal_in_a_free_form_map_is_masked():
+    assert masked({"config": {"pin": Decimal("47.11")}}) == {"config": {"pin": MASK}}
+
+
+@rows(
+    ("secrets", "message", "expected"),
+    {
+        "one contains another": (["open", "reopened"], "reopened, open", "***, ***"),
+        "they overlap": (["open-door", "door-key"], "for open-door-key", "for ***"),
+        "repeated": (["open"], "open or open", "*** or ***"),
+        "part of a URL": (["https://idp"], "GET https://idp/a?code=b", "GET ***/a?code=***"),
+        "space in a URL": (["my key"], "https://a?b=my key&c=d", "https://a?b=***&c=***"),
+        "special characters": (["a+b(c"], "for a+b(c", "for ***"),
+        "too short to search for": (["all"], "not allowed", "not allowed"),
+    },
+)
+def test_no_part_of_a_secret_is_left_in_a_message(secrets, message, expected):
+    assert hide(message, {"passwords": secrets}) == expected
+
+
+@pytest.mark.parametrize("quoted", [r"it''s\\a", r"it's\\a", r"it''s\a", r"it's\a"])
+def test_secret_of_a_statement_is_masked_with_or_without_its_escapes(quoted):
+    document = {"query": extern({"user": "alice", "password": r"it's\a"})}
+    assert hide(f"alice with {quoted}", document) == "alice with ***"
+
+
+@rows(
+    ("password", "quoted"),
+    {
+        "alone": ("router-password", "router-password"),
+        "short": ("q!z", "q!z"),
+        "inside a secret of the spec": (MARKER[1:-1], MARKER),
+        "around a secret of the spec": (f"a-{MARKER}-b", f"a-{MARKER}-b"),
+    },
+)
+def test_password_of_the_router_stays_out_of_the_status(env, password, quoted):
+    env.start(DOWNLOAD, auth=env.log_in(BasicAuth("admin", password)))
+    env.druid.tasks.fail(env.task(), f"401 for {quoted}")
+    env.settle()
+    assert env.status()["task"]["error"] == "401 for ***"
+
+
+def test_truncation_of_a_message_leaves_no_part_of_a_secret(env):
+    filler = "x" * (MAX_MESSAGE_BYTES - len(MASK))
+    env.start(DOWNLOAD)
+    env.druid.tasks.fail(env.task(), f"{filler}{MARKER} was refused")
+    env.settle()
+    assert env.status()["task"]["error"] == filler + MASK
+
+
+@rows("code", {"rejected": 400, "unavailable": 503})
+def test_response_to_a_submission_is_masked(env, code):
+    env.make(DOWNLOAD)
+    env.sync()
+    body = json.dumps({"error": f"got {MARKER}"})
+    env.druid.faults.append(Fault("POST", "/task", status=code, body=body))
+    env.sync()
+    assert "got ***" in json.dumps(env.status())
+    assert MARKER not in json.dumps(env.status())
+
+
+def test_response_to_a_policy_is_masked(env):
+    body = json.dumps({"error": f"got {MARKER}"})
+    env.druid.faults.append(Fault("POST", "/rules", 99, status=400, body=body))
+    env.start(DOWNLOAD, ingestion={"rules": [{"type": "loadForever"}]})
+    assert env.status()["applied"]["refusals"][0]["error"] == "got ***"
+
+
+def test_error_of_a_successful_task_is_masked(env):
+    env.start(DOWNLOAD)
+    env.druid.tasks.succeed(env.task())
+    env.druid.tasks[env.task()].error = f"No valid rows for range partitioning with {MARKER}"
+    env.settle()
+    assert env.status()["history"][0]["error"].endswith("with ***")
+
+
+def test_message_is_masked_during_a_deletion(env):
+    env.start(BATCH, auth=env.log_in(BasicAuth("admin", "router-password")))
+    body = json.dumps({"error": f"router-password at https://me:{MARKER}@overlord/a"})
+    env.druid.faults.append(Fault("POST", "/shutdown", status=429, body=body))
+    env.delete()
+    env.sync()
+    assert "*** at https://***@overlord/a" in env.message()
+
+
 @pytest.mark.parametrize(
     ("url", "expected"),
     [
@@ -64,6 +171,14 @@ def test_boolean_property_is_not_searched_for_in_messages():
         ("https://a/b?f[k]=x&next=https://c/d;e#f", "https://a/b?f[k]=***&next=***"),
         ("jdbc:sqlserver://db;password={a;b&c};x=1", "jdbc:sqlserver://db;password=***;x=***"),
         ("https://me:pw@a/b?user=c@d&e=f", "https://***&e=***"),
+        ("https://a/b#token=x&y=z", "https://a/b#token=***&y=***"),
+        ("https://a/b?key=x'-\\\\y", "https://a/b?key=***"),
+        ("('https://a/b?key=x''-y'z')", "('https://a/b?key=***')"),
+        ("('https://a#b=c&d=e&=f')", "('https://a#b=***&d=***&=***')"),
+        ("('jdbc:x://db;=a;pwd=b''-c'd')", "('jdbc:x://db;=***;pwd=***')"),
+        ("jdbc:x://db;=a;b.c-d=e https://a?=b", "jdbc:x://db;=***;b.c-d=*** https://a?=***"),
+        ("redis://:a/b@cache", "redis://***@cache"),
+        *((f"s3a://key:12{c}a/b@bucket", "s3a://***@bucket") for c in "x@:+=-"),
         ("https://files:8443/a@b.csv", "https://files:8443/a@b.csv"),
     ],
 )

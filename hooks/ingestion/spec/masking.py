@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from typing import Literal
 
@@ -46,6 +46,7 @@ _PARAMETER = re.compile(_PARAMETERS.format("."))
 _QUOTED_PARAMETER = re.compile(_PARAMETERS.format(BEFORE_CLOSING_QUOTE))
 
 _Place = Literal["public", "sql", "secret", "free-form"]
+_Span = tuple[int, int]
 
 
 def masked(value: object, place: _Place = "public") -> object:
@@ -69,14 +70,27 @@ def masked_text(text: str, content: Document) -> str:
     return text if redacted == content else document.write(redacted)
 
 
-def hide(text: str, content: Document) -> str:
-    """Mask the secrets of an ingestion spec in a Druid message, which may quote them."""
+def hide(text: str, content: Document, password: str = "") -> str:
+    """Mask the secrets of an ingestion spec, and the Router's password, in a Druid message."""
     secrets = {one for one in _secrets(content, "public") if len(one) >= _MIN_SECRET_LENGTH}
     if len(secrets) > _MAX_SECRETS:
         return MASK  # searching for so many would take too long
-    for one in sorted(secrets - {"true", "false"}, key=len, reverse=True):
-        text = text.replace(one, MASK)
-    return _without_url_credentials(text)
+    secrets -= {"true", "false"}
+    if password:
+        secrets.add(password)
+    # Find them all first: masking one would make another that overlaps it unrecognizable.
+    spans = list(_url_credentials(text))
+    for secret in secrets:
+        spans += _occurrences(secret, text)
+    # A secret with a space or a quote ends a URL early, so the rest of that URL is found only now.
+    return _without_url_credentials(_mask_spans(text, spans))
+
+
+def _occurrences(secret: str, text: str) -> Iterator[_Span]:
+    end = 0
+    while (start := text.find(secret, end)) >= 0:
+        end = start + len(secret)
+        yield start, end
 
 
 def _members(value: Mapping[str, object], outer: _Place) -> Iterator[tuple[str, object, _Place]]:
@@ -161,16 +175,21 @@ def _without_url_credentials(text: str) -> str:
     """
     if "://" not in text:
         return text
-    parts = []
+    return _mask_spans(text, _url_credentials(text))
+
+
+def _mask_spans(text: str, spans: Iterable[_Span]) -> str:
+    """Mask parts of a text. Those that overlap or touch share one mask."""
+    parts: list[str] = []
     position = 0
-    for start, end in sorted(_url_credentials(text)):
-        if start > position:
+    for start, end in sorted(spans):
+        if start > position or not parts:
             parts += [text[position:start], MASK]
         position = max(position, end)
     return "".join(parts) + text[position:]
 
 
-def _url_credentials(text: str) -> Iterator[tuple[int, int]]:
+def _url_credentials(text: str) -> Iterator[_Span]:
     yield from user_infos(text)
     apostrophe = text.find("'")
     for url in _URL.finditer(text):

@@ -5,6 +5,8 @@ from copy import deepcopy
 
 from hypothesis import strategies as st
 
+from hooks.shared.masking import MASK
+
 MARKER = "m4rk3r"
 NUMBER = 471108150042
 
@@ -25,6 +27,48 @@ def with_credentials(kafka):
     }
     return document
 
+
+_SECRET_KEYS = (
+    *("dbPasswd", "PASSPHRASE", "clientSecret", "credentials", "sasl.jaas.config", "sessionToken"),
+    *("accessKeyId", "api_key", "private.key", "storage-key"),
+)
+_MAPS = ("properties", "consumerProperties", "requestHeaders", "config", "clientConfig")
+_PLACES = {
+    **{key: lambda value, key=key: {key: value, "topic": "a"} for key in _SECRET_KEYS},
+    **{key: lambda value, key=key: {key: {"login": value}, "topic": "a"} for key in _MAPS},
+    "secret object": lambda value: {"password": {"type": "a", "variable": "B", "value": value}},
+    "secret list": lambda value: {"tokens": [value, value], "topic": "a"},
+    "after an object": lambda value: {"tokens": [{"type": "a"}, value]},
+    "after a harmless list": lambda value: {"config": {"accept": ["a"], "login": value}},
+    "after a harmless object": lambda value: {"config": {"variables": {"a": "B"}, "login": value}},
+    "key that begins like a harmless one": lambda value: {"config": {"region.login": value}},
+    "beside a Secret's name": lambda value: {"config": {"secretName": "", "login": value}},
+    "parameter without a name": lambda value: {"uris": [f"https://a?={value}"]},
+    "beside other values": lambda value: {"config": "a", "rows": 5, "secret": "", "token": value},
+}
+POSITIONS = {
+    **{name: (place(MARKER), place(MASK)) for name, place in _PLACES.items()},
+    "numbers": ({"config": {"pins": [NUMBER, 7, -1.5e-9]}}, {"config": {"pins": [MASK] * 3}}),
+}
+"""Documents with a credential, each with its masked form."""
+IRREGULAR_JSON = {
+    "cut off": ('{"token": "ab', '{"token": "***"'),
+    "spaces": ('{"config"  :  {"a": "b"}}', '{"config"  :  {"a": "***"}}'),
+    "no spaces": ('{"config":{"a":"b"}}', '{"config":{"a":"***"}}'),
+    "escaped key": (r'{"t\u006fken": "a"}', r'{"t\u006fken": "***"}'),
+    "escaped URL": (r'["s3:\/\/a?sig=b"]', '["s3://a?sig=***"]'),
+    "escaped URL and a raw tab": ('["\ts3:\\/\\/a?sig=b"]', r'["\ts3://a?sig=***"]'),
+    "invalid escape": (r'{"token": "a\q\"b"}', '{"token": "***"}'),
+    "brace in a value": ('{"token": "a{b{"}', '{"token": "***"}'),
+    "exponent": ('{"config": {"a": 1E+5}}', '{"config": {"a": "***"}}'),
+    "stray bracket": ('] {"token": "a"}', '] {"token": "***"}'),
+    "stray quote": (
+        '5" {"token": "a"} 5" {  "token": "a"}',
+        '5" {"token": "***"} 5" {  "token": "***"}',
+    ),
+    "stray quote on the line before": ('5"\n"token": "a"', '5"\n"token": "***"'),
+}
+"""Texts that `json.dumps` would not write, each with its masked form."""
 
 S3 = {
     "type": "s3",
