@@ -113,6 +113,50 @@ def test_references_templates_and_layout_are_kept(spec):
     assert recorded(spec).request == request_with(spec)
 
 
+@pytest.mark.parametrize(
+    ("template", "secret"),
+    [
+        ("PASSWORD'%s' LOGIN", "a''b"),
+        ("PASSWORD U&'%s' LOGIN", r"a\0062"),
+        ("PASSWORD E'%s' LOGIN", r"a''b\'c"),
+        ("PASSWORD ''%s'' LOGIN", "a"),
+        ("PASSWORD ''%s'' LOGIN", "a b"),
+        ("PASSWORD '%s'", "***ab"),
+        ('{"userNameAndPassword": "%s"}', "a:b"),
+        ('{"apiVersion":"v1","kind":"Thing","spec":{"token":"%s"}}', "ab"),
+        ("https://%s@example.com", "ab"),
+        ("amqp://me:%s@example.com", "a?sig=b&c"),
+        ("PASSWORD $$%s$$ LOGIN", "a\nb"),
+        ("PASSWORD $tag$%s", "a$$b"),
+        ("password  =  '%s' user=me", "a b"),
+        ('required password="%s";', "a b"),
+        ("password  =  %s user=me", "ab"),
+        ("a=b\ntoken=%s\r\n", "c"),
+        ("a:\n  - api-key: %s\n", "b c"),
+        ("a=b\n\tapi.key \t= \t%s\n", "b c"),
+        ("http://%s@example.com", "ab"),
+        ("jdbc:sqlserver://db;pwd=%s;user=me", "a&b;c"),
+        ("https://example.com/#code=%s", "ab"),
+        ("https://example.com/?sig=%s&page=2", r"a'-\\b;c=d"),
+        ("https://example.com/?sig=%s", "$ab"),
+        ("curl 'https://example.com/?sig=%s' -s", "a''-b'c"),
+        ("-----BEGIN PRIVATE KEY-----%s-----END PRIVATE KEY-----", r"\r\na\/b\\nc"),
+        ("'-----BEGIN ED25519 PRIVATE KEY-----%s', 1", "\nab"),
+        ("-----BEGIN PGP PRIVATE KEY BLOCK-----%s", "\nab"),
+    ],
+)
+def test_whole_credential_in_a_text_is_masked_and_the_rest_is_kept(template, secret):
+    assert Masker().masked(template % secret) == template % "***"
+
+
+@pytest.mark.parametrize(
+    "name", ["auth", "code", "JWT", "app_key", "db.pass", "_pwd", "sig", "X-Signature", "myToken"]
+)
+def test_parameter_that_is_named_like_a_credential_is_masked(name):
+    url = f"https://example.com/?keys=a&{name}="
+    assert Masker().masked(url + MARKER) == url + "***"
+
+
 def test_password_that_equals_a_name_is_masked_only_as_a_password():
     recording = recorded("CREATE ROLE postgres PASSWORD 'postgres'", {"role": "postgres"})
     assert recording.request == request_with("CREATE ROLE postgres PASSWORD '***'")
@@ -131,6 +175,16 @@ def test_private_key_in_base64_is_masked():
     assert recording.request == request_with("client-key-data: Kioq")
 
 
+def test_private_key_in_base64_is_masked_with_every_character_of_the_alphabet():
+    encoded = base64.b64encode(b"-----BEGIN PRIVATE KEY----->>>???abc").decode()
+    assert Masker().masked(encoded) == "Kioq"
+
+
+def test_every_url_of_a_text_is_masked():
+    masked = Masker().masked("amqp://one?sig=a amqp://me:b@two")
+    assert masked == "amqp://one?sig=*** amqp://me:***@two"
+
+
 def test_copy_of_a_secret_in_its_annotation_is_masked():
     secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {"old": MARKER}}
     annotated = {"kind": "Secret", "metadata": {"annotations": {"original": json.dumps(secret)}}}
@@ -138,7 +192,7 @@ def test_copy_of_a_secret_in_its_annotation_is_masked():
 
 
 def test_credential_in_the_query_of_the_hook_is_masked():
-    recording = Recording.of(f"/sync?v=2&token={MARKER}", request_with(1), 200, b"{}", now=NOW)
+    recording = Recording.of(f"/sync?v=2&token=a'-{MARKER}", request_with(1), 200, b"{}", now=NOW)
     assert recording.path == "/sync?v=2&token=***"
 
 

@@ -14,8 +14,17 @@ from metalocal.database_hooks import INGESTION_SPEC
 from metalocal.masking import Masker
 from metalocal.recording import Recording
 from tests.support.builders import NOW
-from tests.support.druid.credentials import MARKER, NUMBER, statements, urls, with_credentials
+from tests.support.druid.credentials import (
+    IRREGULAR_JSON,
+    MARKER,
+    NUMBER,
+    POSITIONS,
+    statements,
+    urls,
+    with_credentials,
+)
 from tests.support.druid.environment import KAFKA
+from tests.support.tables import rows
 
 STREAM = with_credentials(json.loads(KAFKA))
 SQL = {"a.sql": "SELECT 1", "b.sql": "SELECT 2"}
@@ -62,6 +71,24 @@ def test_credentials_in_statements_and_urls_are_masked(text, form):
     assert MARKER not in once
     assert str(NUMBER) not in once
     assert Masker(INGESTION_SPEC).masked(once) == once
+
+
+@rows(("given", "expected"), POSITIONS | IRREGULAR_JSON)
+def test_recording_masks_the_same_positions_as_the_status(given, expected):
+    assert Masker(INGESTION_SPEC).masked(given) == expected
+
+
+@rows(("given", "expected"), POSITIONS)
+def test_recording_masks_the_same_positions_in_embedded_json(given, expected):
+    assert Masker(INGESTION_SPEC).masked(json.dumps(given)) == json.dumps(expected)
+
+
+@pytest.mark.parametrize(
+    "opening", ["config:", "a: {}\n  - config: \t\r", "\tkafka.consumer-properties:"]
+)
+def test_free_form_map_in_yaml_is_masked(opening):
+    text = f"{opening}\n      login: {MARKER}\n      group.id: a\n"
+    assert Masker(INGESTION_SPEC).masked(text) == text.replace(MARKER, "***")
 
 
 def test_masked_json_differs_from_the_status_only_in_placeholders():
