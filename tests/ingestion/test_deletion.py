@@ -324,3 +324,13 @@ def test_deleting_druid_operator_object_keeps_supervisor(
     sent = env.requests_of(env.sync)
     assert sent == []
     assert list(env.druid.supervisors) == [CLICKS]
+
+
+def test_stop_that_druid_refused_is_repeated_by_the_next_sync(env):
+    env.start(BATCH)
+    env.delete()
+    env.druid.faults.append(Fault("POST", "/shutdown", status=503))
+    env.sync()
+    assert env.condition() == ("False", "NoLeader")
+    env.sync()
+    assert env.running == []

@@ -142,6 +142,35 @@ def test_task_without_namespace_uid_is_compared_by_age(env, rebuilt, expected):
     assert env.condition() == expected
 
 
+def test_task_from_another_cluster_holds_the_batch_although_the_namespace_is_older(env):
+    env.wait(60)
+    env.start(APPEND)
+    env.succeed()
+    env.druid.tasks[env.task()].payload["context"][NAMESPACE_UID] = "in-another-cluster"
+    recreate(env)
+    assert env.condition() == HELD
+    assert len(env.runs) == 1
+
+
+def test_deletion_of_a_held_batch_stops_a_submission_that_arrived_late(env):
+    run_and_rebuild(env)
+    env.edit(BATCH)
+    env.sync()
+    unconfirmed = env.status()
+    env.settle()
+    late = env.druid.tasks[env.runs[1]]
+    env.druid.tasks.forget(late.id)
+    env.parents["load"]["status"] = unconfirmed
+    env.edit(APPEND)
+    env.sync()
+
+    env.druid.tasks.add(late.id, late.type, late.datasource, late.payload)
+    env.delete()
+    env.settle()
+    assert env.parents == {}
+    assert env.running == []
+
+
 def test_hold_outlasts_the_task_history_and_a_wrong_adoption(env):
     first = run_and_rebuild(env)
     env.settle()

@@ -56,6 +56,7 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
     if not is_verified and run.id not in facts.owner.approved:
         payload = druid.payload(run.id) or {}
         ownership = Ownership.of(payload)
+        # An explicit ID outlasts an edit, so our own task may have run an earlier spec under it.
         is_explicit = is_current and run.id == facts.desired.explicit_id
         has_other_content = is_explicit and ownership is not None and ownership.hash != run.hash
         if has_other_content or not facts.owns(run.id, payload):
@@ -159,7 +160,14 @@ def _find_unrecorded_runs(facts: Facts, druid: Cluster) -> Facts:
         unrecorded = Run(
             id_, number, "", template.type, template.cluster, datasource=template.datasource
         )
-    return _observe_run(unrecorded, facts.with_new_run(unrecorded), druid) if unrecorded else facts
+    if unrecorded is None:
+        return facts
+    known = facts.find_run(unrecorded.id)
+    if known is not None and known.accepted:
+        # A status whose history was pruned still names the task, without its number. A second run
+        # for that task would make the first obsolete, and so stop it.
+        return facts.with_run(known, replace(known, number=unrecorded.number))
+    return _observe_run(unrecorded, facts.with_new_run(unrecorded), druid)
 
 
 def _select_run(facts: Facts, druid: Cluster) -> Facts:
@@ -188,12 +196,14 @@ def _record_new_run(facts: Facts, druid: Cluster, *, retries: int = 0) -> Facts:
     """Record a new run, once all others have stopped."""
     spec = facts.desired
     new = replace(next_run(facts.runs, spec, facts.now), retries=retries)
+    # Druid would accept the ID a second time once it has purged the first task.
     if any(run.id == spec.explicit_id and run.accepted for run in facts.runs):
         return replace(facts, conflict=_id_conflict(spec.explicit_id))
     # An unconfirmed run with the same ID need not be waited for: Druid accepts only one of the two.
     reused = facts.find_run(new.id)
     if any(run != reused for run in facts.obsolete):
         return facts
+    # The annotation may outlast an edit, whose content the adopted task did not ingest.
     if not facts.runs and spec.adopt_id:
         return _adopt(new, facts, druid)
     if _needs_rebuild_check(facts):
