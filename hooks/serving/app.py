@@ -159,6 +159,7 @@ def call_hook(
         unchanged = contract.unchanged_children(request)
         status = manifests.status(request.parent)
         recheck = VANISHED_RECHECK_SECONDS if isinstance(error, ParentVanished) else None
+        # A DecoratorController ignores `children`, and would delete its attachments.
         if controller.decorates:
             return Decoration(unchanged, recheck=recheck, finalized=request.finalizing)
         logged = {"problem": f"{error}, so nothing was done"}

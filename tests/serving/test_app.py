@@ -332,3 +332,15 @@ def test_only_a_vanished_parent_gets_a_resync(decorates, parent, expected):
     controller.decorates = decorates
     response = call_hook(controller, contract.parse(call(parent)), services(Deadline(1)))
     assert response.recheck == expected
+
+
+def test_decorator_keeps_the_attachments_of_a_parent_that_is_being_deleted():
+    controller = Stub()
+    controller.decorates = True
+    body = json.loads(call("deleted"))
+    body["object"] = body.pop("parent")
+    body.pop("children", None)
+    body["attachments"] = {"ConfigMap.v1": {"out": CONFIG_MAP}}
+    app = create_app([controller], services, tokens=lambda: [TOKEN.encode()], metrics=Metrics())
+    response = app.test_client().post("/stub/sync", json=body, headers=bearer())
+    assert response.json == {"attachments": [CONFIG_MAP]}
