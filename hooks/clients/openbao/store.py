@@ -204,7 +204,10 @@ class CredentialStore:
     def reassign(self, path: str, owner: Mapping[str, str], *, was: str) -> None:
         """Replace the custom metadata of the Tenant whose UID is `was`."""
         metadata = self._metadata(path)
-        if metadata is None or _owner(metadata).get("tenant-uid") != was:
+        if metadata is None:
+            raise _taken()
+        current_owner = _owner(metadata) or self._unfinished_reservation(path)
+        if current_owner.get("tenant-uid") != was:
             raise _taken()
         envelope: dict[str, Any] = {"custom_metadata": dict(owner)}
         version = metadata.get("current_metadata_version")
@@ -240,9 +243,17 @@ class CredentialStore:
 
     def _finish_reserving(self, path: str) -> None:
         """Write the custom metadata if `reserve` was interrupted after the first version."""
-        owner = _reserved_owner(_data(self._get("data", path) or {}).get("data"))
-        if owner:
+        owner = self._unfinished_reservation(path)
+        if owner and path not in self._reassigned:
             self._write("POST", "metadata", path, {"custom_metadata": owner})
+
+    def _unfinished_reservation(self, path: str) -> dict[str, str]:
+        """Return the owner in a reserving version, if the path has no custom metadata yet."""
+        data = _data(self._get("data", path) or {})
+        # After a reassignment, that version still names the previous owner.
+        if _owner(data.get("metadata") or {}):
+            return {}
+        return _reserved_owner(data.get("data"))
 
     def _put(self, path: str, values: Mapping[str, str], *, after: int) -> StoredCredential:
         envelope = {"options": {"cas": after}, "data": dict(values)}
