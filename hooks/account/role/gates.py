@@ -10,6 +10,7 @@ from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.ownership.renamed import advise_renaming_back
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.role import limits
+from hooks.account.rotation.actions import confirmed
 from hooks.account.secret import external_secret
 from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
@@ -242,4 +243,7 @@ class SetPassword:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        session.accounts().roles.set_password(stored_credentials(facts))
+        credentials = stored_credentials(facts)
+        # After a revocation that failed midway, the facts still have the leaked password.
+        confirmed(facts, session)
+        session.accounts().roles.set_password(credentials)

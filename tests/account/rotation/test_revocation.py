@@ -147,3 +147,34 @@ def test_other_rollback_and_manual_change_work_after_revocation(env):
     published = account.reconcile()
     assert published == current
     assert account.works(current)
+
+
+def test_revocation_that_fails_at_its_end_does_not_restore_the_leaked_password(env):
+    account = Account(env)
+    leaked = account.credentials()
+    env.as_superuser("ALTER ROLE {me} PASSWORD 'changed-in-a-hurry'")
+    env.annotate(rotate_now="leak")
+    spared = frozenset({"store", "retire", "enable", "set_password"})
+    env.sync(wrap=FaultInjector("reply lost", spared=spared).services)
+    assert not account.works(leaked)
+    assert account.works(env.owner_credentials())
+
+
+def test_revocation_leaves_an_unmanaged_role_with_the_name_of_a_slot_alone(env):
+    account = Account(env)
+    other = f"{env.name}_a"
+    env.postgres.sql(f"CREATE ROLE {other} LOGIN", login=env.postgres.admin)
+    account.annotate(rotate_now="leak")
+    assert account.handled_token() == "leak"
+    assert account.attribute("rolcanlogin", other) is True
+
+
+def test_revocation_is_remembered_after_rotation_is_turned_off(env):
+    account = Account(env)
+    leaked = account.credentials()
+    current = account.annotate(rotate_now="leak", rotate_every="3650d")
+    published = account.annotate(rotate_every=None)
+    assert published == current
+    env.put(username=leaked.name, password=leaked.password)
+    account.reconcile()
+    assert not account.works(leaked)
