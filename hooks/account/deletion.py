@@ -95,6 +95,9 @@ def observe(
     credential = read_or_absent(lambda: store.read(facts.kv_path))
     if facts.identity.owns(credential):
         name = credential.owner.get("instance") or name
+    elif session.manifest is not None:
+        # The credential is deleted before the row, and the spec may name another Instance by now.
+        name = manifests.name(session.manifest)
     instance = read_instance(name, session) if name else ABSENT
     facts = replace(facts, credential=credential, instance_name=name, instance=instance)
     if isinstance(instance, Instance):
