@@ -111,6 +111,7 @@ def observe(
         if isinstance(members, EffectError):
             return replace(facts, server=members)
         facts = replace(facts, members=tuple(each.role for each in members.recorded.values()))
+    # After a change of OPENBAO_BASE_PATH, the credential is still at the recorded path.
     if row.kv_path != facts.kv_path:
         credential = read_or_absent(lambda: store.read(row.kv_path))
     read = read_or_absent(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
@@ -208,6 +209,7 @@ def external_secret_deleted(facts: DeletionFacts) -> Verdict[Removal]:
     if read is ABSENT or read is UNREAD:  # without a row, nothing is dropped
         return Met()
     child = read.value
+    # Metacontroller never deletes another owner's child, so waiting would keep the role enabled.
     if manifests.controller_uid(child) != facts.identity.uid:
         return Met()
     message = f"waiting for ExternalSecret {manifests.name(child)} to be deleted"

@@ -53,6 +53,7 @@ class CredentialFacts:
         if not (facts.spec.identity.owns(credential) and credential.credentials):
             return None
         name = credential.credentials.username
+        # An edited username must not make the controller set the password of another team's role.
         is_recorded = facts.spec.kv_path == facts.row.kv_path and name in facts.row.usernames
         is_foreign = name in members and not members[name].is_recorded
         return credential if is_recorded and not is_foreign else None

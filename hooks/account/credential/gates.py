@@ -39,6 +39,7 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
         return Act(reserve, DEPENDENCY_UNAVAILABLE, "reserving the credential's path")
     if facts.spec.identity.owns(credential):
         return _check_stored_version(facts, credential)
+    # Once the role exists, a takeover would replace its password with that of another object.
     if row.role_oid is not None or not is_unused(facts, credential):
         return foreign_credential(facts)
     before = credential.owner["tenant-uid"]

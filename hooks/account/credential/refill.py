@@ -28,6 +28,7 @@ def check_version(
     Raises:
         EffectError: the read may have been stale.
     """
+    # A backup from before the path was recreated can have a higher number too.
     if newest.version > version_of(accepted) and store.has_version(path, accepted):
         return newest
     if read_or_error(lambda: store.read(path, confirmed=True)) == newest:

@@ -76,6 +76,7 @@ def register(
 
 def insert(facts: AccountFacts) -> Verdict[Provision]:
     """Insert the row, unless a name in Kubernetes is taken or the object was deleted."""
+    # After a restore of only the cluster, an empty database would hide the loss of the data.
     if has_left_over_secret(facts):
         spec = facts.spec
         kind = facts.spec.identity.kind

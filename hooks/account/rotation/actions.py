@@ -96,6 +96,7 @@ class RetireRole:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
+        # A stale read can hide a rollback that has published this role again.
         confirmed(facts, session)
         session.accounts().slots.retire(facts.row, self.role, facts.members[self.role], force=False)
         message = f"Retired the previous password, that of role {self.role!r}"
@@ -184,6 +185,7 @@ def _try_client_endpoint(
     facts: AccountFacts, session: AccountSession, credentials: Credentials
 ) -> None:
     client = client_endpoint.for_secret(facts)
+    # Any other address may come from the Secret, which users of the namespace can edit.
     if client == facts.instance.client_endpoint:
         endpoint = replace(client, database=facts.row.database)
         session.services.postgres.log_in_as_client(endpoint, credentials)
@@ -200,6 +202,7 @@ class DropSlots:
         slots = session.accounts().slots
         for name in self.roles:
             slots.drop_slot(name, facts.members[name].role.oid)
+        # A slot that stays needs its record, or it would not be dropped with the account.
         if set(self.roles) == set(facts.members.slots):
             slots.record(facts.row, _without_schedule)
 

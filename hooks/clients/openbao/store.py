@@ -148,6 +148,7 @@ class CredentialStore:
             raise self._transport.stale_read_error()
         if _is_version(reserved.get("current_version")):
             raise Unavailable(SYSTEM, "the credential changed during the read")
+        # A lagging standby can have the reservation and still lack the password.
         if self._get("data", path, active=True) is not None:
             raise self._transport.stale_read_error()
         return StoredCredential(0, _owner(reserved), credentials=None)
@@ -183,6 +184,7 @@ class CredentialStore:
             self._get("data", path, query=f"version={number}", active=True)
             for number in (version, version + 1)
         )
+        # The version itself is missing if the path was recreated after the standby's last update.
         if this is None or following is not None:
             raise self._transport.stale_read_error()
 
