@@ -219,6 +219,8 @@ class Facts:
         password = ""
         if isinstance(self.connection, ResolvedConnection) and self.connection.credentials:
             password = self.connection.credentials.password
-        content = {} if self.is_deleting else self.desired.document
+        content: Document = {}
+        if not self.is_deleting:
+            content = {"spec": self.desired.document, "compaction": self.desired.compaction}
         text = hide(text, content, password)
         return text.encode(errors="replace")[:MAX_MESSAGE_BYTES].decode(errors="ignore")

@@ -144,6 +144,15 @@ def test_response_to_a_policy_is_masked(env):
     assert env.status()["applied"]["refusals"][0]["error"] == "got ***"
 
 
+def test_secret_of_the_compaction_config_is_masked_in_its_error(env):
+    quoted = "maxNumTasks[1]"  # occurs in Druid's error for this config
+    compaction = {"engine": "msq", "taskContext": {"maxNumTasks": 1, "password": quoted}}
+    env.druid.behaviour.compacts = "Supervisor"
+    env.start(KAFKA, "kafka", ingestion={"compaction": compaction})
+    assert MASK in env.message()
+    assert quoted not in json.dumps(env.status())
+
+
 def test_error_of_a_successful_task_is_masked(env):
     env.start(DOWNLOAD)
     env.druid.tasks.succeed(env.task())
