@@ -240,6 +240,13 @@ class Roles:
         if self._table.has_logins():
             for (name,) in self._table.read(_FOREIGN_LOGINS, [database, namespace]):
                 self.forbid_login(name)
+                self._drain(name)
+
+    def _drain(self, name: str) -> None:
+        """Terminate the clients that were logging in while an account was being disabled."""
+        for oid in (*self.slots_of(name).values(), self._role_oid(name)):
+            if oid is not None:
+                self.sessions.drain_clients(oid)
 
     @translating("cannot drop the role")
     def drop_role(self, name: str, *, oid: int) -> None:
