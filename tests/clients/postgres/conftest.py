@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
+import psycopg
 import pytest
 
 from hooks.clients import Admin, Row
@@ -45,6 +46,21 @@ def sessions() -> Iterator[ExitStack]:
     """Closes what a test has opened."""
     with ExitStack() as stack:
         yield stack
+
+
+@pytest.fixture
+def connect(env, sessions):
+    """Opens a session that lasts until the end of the test, and runs statements in it."""
+
+    def open_session(credentials, *statements, **options):
+        login = {"user": credentials.username, "password": credentials.password}
+        parameters = env.server.parameters(env.server.superuser) | login | options
+        session = sessions.enter_context(closing(psycopg.connect(autocommit=True, **parameters)))
+        for statement in statements:
+            session.execute(statement)
+        return session
+
+    return open_session
 
 
 @pytest.fixture

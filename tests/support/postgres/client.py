@@ -5,11 +5,12 @@ from __future__ import annotations
 import secrets
 import threading
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
+import psycopg
 from psycopg import sql
 
 from hooks.clients import (
@@ -20,6 +21,8 @@ from hooks.clients import (
     Row,
 )
 from hooks.clients.postgres import PostgresServers
+from hooks.clients.postgres.admin import Accounts
+from hooks.clients.postgres.registry.rows import Rows
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Refused
 from hooks_demo.servers.postgres import PostgresServer
@@ -80,6 +83,15 @@ class ServerEnvironment:
     def query(self, statement: str, *values: object) -> list[tuple[object, ...]]:
         return self.server.sql(sql.SQL(statement), values)
 
+    def stored_role(self, name: str) -> tuple[object, ...]:
+        """Return a role's row of pg_authid, which must exist."""
+        (role,) = self.query("SELECT * FROM pg_authid WHERE rolname = %s", name)
+        return role
+
+    def is_waiting(self, pid: int) -> bool:
+        """Return whether a backend waits for a lock."""
+        return bool(self.query("SELECT 1 FROM pg_locks WHERE pid = %s AND NOT granted", pid))
+
 
 def planned(database: str, role: str | None = None) -> Row:
     """Return a planned row with new UIDs; the role's name defaults to the database's."""
@@ -96,8 +108,8 @@ def planned(database: str, role: str | None = None) -> Row:
     )
 
 
-def credentials_of(row: Row) -> Credentials:
-    return Credentials(row.role, f"password-of-{row.uid}", row.uid.encode())
+def credentials_of(row: Row, slot: str = "") -> Credentials:
+    return Credentials(slot or row.role, f"password-of-{row.uid}", row.uid.encode())
 
 
 def with_role(admin: Admin, row: Row) -> None:
@@ -113,6 +125,33 @@ def provision(admin: Admin, row: Row) -> Row:
     admin.databases.secure_database(row.uid, row.database)
     admin.tenants.roles.open(row.uid, row.role)
     return not_none(admin.tenants.rows.row(row.uid))
+
+
+def create_account(accounts: Accounts[Rows], row: Row) -> Row:
+    """Create a row and a role that can log in, but no database; return the updated row."""
+    accounts.rows.insert_row(row)
+    accounts.roles.create_role(row.uid, credentials_of(row))
+    accounts.roles.open(row.uid, row.role)
+    return not_none(accounts.rows.row(row.uid))
+
+
+def create_slot(accounts: Accounts[Rows], row: Row) -> Credentials:
+    """Create an account's first slot, and let it log in. The row's database must exist."""
+    credentials = credentials_of(row, f"{row.role}_a")
+    accounts.slots.create_slot(row, credentials.username, connection_limit=-1)
+    accounts.slots.enable(row, credentials)
+    return credentials
+
+
+def terminated(sessions: Mapping[str, psycopg.Connection]) -> set[str]:
+    """Return the keys of the sessions that the server has terminated."""
+    names = set()
+    for name, session in sessions.items():
+        try:
+            session.execute("SELECT 1")
+        except psycopg.OperationalError:
+            names.add(name)
+    return names
 
 
 def database_endpoint(env: ServerEnvironment, row: Row) -> Endpoint:

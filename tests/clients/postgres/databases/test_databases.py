@@ -17,6 +17,7 @@ from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.docs.advice import POINTER
 from tests.support.postgres.client import (
     ServerEnvironment,
+    create_account,
     credentials_of,
     database_endpoint,
     error_of,
@@ -24,6 +25,7 @@ from tests.support.postgres.client import (
     planned,
     provision,
     race,
+    terminated,
     with_role,
 )
 from tests.support.postgres.sqlstates import (
@@ -442,3 +444,81 @@ def test_recreated_database_does_not_match_recorded_oid(
         error_of(lambda: admin.databases.secure_database(row.uid, row.database)), Taken
     )
     assert admin.tenants.rows.row(row.uid) == row
+
+
+def test_drop_keeps_the_sessions_of_other_databases(admin, row, connect):
+    row = provision(admin, row)
+    clients = {name: connect(credentials_of(row), dbname=name) for name in (row.name, "postgres")}
+
+    admin.databases.drop_database(row.database, oid=row.database_oid)
+
+    assert terminated(clients) == {row.database}
+
+
+def test_database_that_an_administrator_closed_stays_closed(env, admin, row):
+    provision(admin, row)
+    admin.tenants.rows.insert_row(planned("postgres"))  # a Tenant whose database is not open yet
+    env.sql("ALTER DATABASE {} ALLOW_CONNECTIONS false", row.database)
+
+    admin.databases.secure_database(row.uid, row.database)
+
+    assert not admin.databases.database(row.database).allows_connections
+
+
+@pytest.mark.parametrize("comment", [None, "Restored on Monday"])
+def test_new_database_gets_the_controllers_comment_unless_it_has_one(env, admin, row, comment):
+    with_role(admin, row)
+    oid = admin.databases.create_database(row.database, owner=row.role).oid
+    if comment:
+        env.sql(f"COMMENT ON DATABASE {{}} IS '{comment}'", row.database)
+
+    admin.databases.secure_database(row.uid, row.database)
+
+    [[actual]] = env.query("SELECT shobj_description(%s, 'pg_database')", oid)
+    assert actual == (comment or "made by database-hooks")
+
+
+@pytest.mark.parametrize("mismatch", ["uid", "name", "owner"])
+def test_database_is_secured_only_for_the_row_that_names_it(env, admin, row, mismatch):
+    with_role(admin, row)
+    second = f"{row.database}_second"
+    admin.databases.create_database(second, owner=row.role)
+    owner = env.login.username if mismatch == "owner" else row.role
+    admin.databases.create_database(row.database, owner=owner)
+    uid = planned("other").uid if mismatch == "uid" else row.uid
+    name = second if mismatch == "name" else row.database
+    before = shape(env, name)
+
+    with pytest.raises(Taken):
+        admin.databases.secure_database(uid, name)
+
+    assert shape(env, name) == before
+    assert admin.tenants.rows.row(row.uid).database_oid is None
+
+
+def test_managed_role_with_a_configured_name_gets_no_connect(env, admin, row):
+    imported = create_account(admin.tenants, planned(f"{row.name}_imported")).role
+    env.sql("COMMENT ON ROLE {} IS NULL", imported)
+    login = create_account(admin.logins, planned(f"{row.name}_login")).role
+    servers = env.servers(keep_connect=frozenset({imported, login}))
+
+    with servers.bind(Deadline()).administer(env.endpoint, env.login) as keeping:
+        provision(keeping, row)
+
+    grantees = """
+        SELECT DISTINCT pg_get_userbyid(grantee) FROM pg_database, aclexplode(datacl)
+        WHERE datname = %s
+    """
+    assert env.query(grantees, row.database) == [(row.role,)]
+
+
+def test_drop_does_not_terminate_the_consumer_of_a_replication_slot(env, admin, row, connect):
+    row = provision(admin, row)
+    env.sql("ALTER ROLE {} REPLICATION", row.role)
+    hold = f"SELECT pg_create_logical_replication_slot('{row.name}', 'pgoutput', temporary => true)"
+    clients = {"consumer": connect(credentials_of(row), hold, dbname=row.database)}
+
+    cause = drop_blocker(admin, row)
+
+    assert cause.startswith(f"its replication slot {row.name!r} is being read")
+    assert terminated(clients) == set()

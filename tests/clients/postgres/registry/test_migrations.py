@@ -221,3 +221,15 @@ def test_provisioning_started_by_legacy_controller_is_completed(
     assert (
         env.bind().log_in(database_endpoint(env, row), credentials_of(row)).database == row.database
     )
+
+
+@pytest.mark.parametrize("stored", OLDER[:1], indirect=True)
+def test_migration_gives_a_reader_of_the_registry_no_write_access(env, admin, row):
+    env.sql("CREATE ROLE {}", row.role)
+    env.sql("GRANT SELECT ON {}.tenant TO {}", env.schema, row.role)
+    env.sql("CREATE TABLE {0}.notes (); GRANT INSERT ON {0}.notes TO {1}", env.schema, row.role)
+
+    admin.registry.migrate()
+
+    query = "SELECT has_table_privilege(%s, %s, 'INSERT, UPDATE, DELETE')"
+    assert env.query(query, row.role, f"{env.schema}.login") == [(False,)]
