@@ -164,6 +164,7 @@ class Adoption:
 
         def write() -> None:
             TenantRows(self._table).replace_row(row, former=former)
+            # Without a database, there is nothing to take over, and the next sync creates it.
             if row.database_oid is None:
                 return
             role = roles.role(row.role)
@@ -211,6 +212,7 @@ class Adoption:
         grant(privileges - {"CONNECT"}, [name for (name,) in groups])
         self._connection.rows(f"REVOKE ALL ON DATABASE {quote(row.database)} FROM PUBLIC")
         database = self._databases.database(row.database)
+        # REVOKE succeeds without removing what another grantor has granted.
         if database is None or database.public_privileges:
             raise Denied(
                 SYSTEM,

@@ -147,6 +147,7 @@ class Databases:
         """Revoke PUBLIC's privileges, and record the database's OID in the row."""
 
         def secure() -> None:
+            # A pooled session still has the warnings of earlier requests.
             self._connection.warnings.clear()
             self._on_database("REVOKE ALL ON DATABASE {database} FROM PUBLIC", name)
             database = self.database(name) if self._connect_roles else None

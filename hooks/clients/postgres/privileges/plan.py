@@ -89,6 +89,7 @@ def revoke_excess(*, only: frozenset[DefaultPrivilege] | None = None) -> Planner
     def is_selected(group: ObjectGroup, grant: Grant) -> bool:
         if only is None:
             return True
+        # The owner's defaults reach neither columns nor other roles' defaults, so those stay.
         return group.is_expected and DefaultPrivilege(group.kind, grant.privilege) in only
 
     def plan(privileges: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:

@@ -266,6 +266,7 @@ class LoginRows(Rows):
     @translating("cannot record the logins in the ownership registry")
     def adopt_logins(self, roles: Sequence[str]) -> None:
         """Record the current OIDs of these roles; a missing role is recreated later."""
+        # A row without an OID must not claim an unmanaged role that has its name.
         statement = """
             UPDATE {schema}.login SET
                 role_oid = (SELECT oid FROM pg_roles WHERE rolname = role_name), updated_at = now()

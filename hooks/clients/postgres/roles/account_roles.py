@@ -91,6 +91,7 @@ class AccountRoles(dict[str, Member]):
         """Return the roles that are neither retired nor in use, except for locked slots."""
         roles = {}
         for name, each in self.recorded.items():
+            # A locked original role is still retired, or unlocking it would revive its password.
             is_locked_slot = name != self._original and not each.role.can_login
             if not (name in in_use or each.is_retired or is_locked_slot):
                 roles[name] = each

@@ -86,6 +86,7 @@ _SLOTS = """
     ORDER BY 1
 """
 
+# A row without an OID has created no role, so a role with its name is unmanaged.
 _FOREIGN_LOGINS = """
     SELECT role_name FROM {schema}.login
     WHERE database_name = %s AND namespace <> %s AND role_oid IS NOT NULL
@@ -232,6 +233,7 @@ class Roles:
         if oid is not None:
             alter = partial(self._alter, "ALTER ROLE {role} NOLOGIN", name)
             self.change_despite_locks(oid, name, alter, before=self.sessions.end_all)
+            # A terminated client can have reconnected before NOLOGIN was committed.
             self.sessions.end_all(oid)
 
     @translating("cannot disable the logins of other namespaces")
@@ -252,6 +254,7 @@ class Roles:
     def drop_role(self, name: str, *, oid: int) -> None:
         """Drop an account's slots, and its original role if that exists and has this OID."""
         for slot, slot_oid in self.slots_of(name).items():
+            # DROP ROLE ends no session, so a client must not be able to reconnect before it.
             self._forbid(slot)
             self._drop(slot, slot_oid)
         current_oid = self._role_oid(name)

@@ -128,6 +128,7 @@ class Memberships:
         if self._table.has_logins():
             for owner, *fields in self._connection.rows(self._compose(_INHERITED)):
                 membership = Membership(*fields)
+                # No release granted a group, and a REVOKE that is denied would fail every sweep.
                 if membership.is_direct and membership.is_revocable:
                     self.revoke(membership, owner)
         if not self._table.since(V16):

@@ -61,6 +61,7 @@ def removal_advice(
     if not owns_objects:
         return f"To remove them, {advice.in_database(database, '; '.join(statements))}"
     choice = f"You can drop its objects in {database!r}, or keep them"
+    # REASSIGN OWNED would also move its databases, and free its views from its row policies.
     if needs_more_steps:
         return f"{choice}. To keep them, follow {advice.KEEP_OBJECTS}"
     create: list[str] = []

@@ -276,6 +276,7 @@ class Slots:
                 self._run("REVOKE {} FROM {}", name, other)
 
     def _retire_slot(self, row: Row, name: str, member: Member) -> None:
+        # If an administrator's NOLOGIN were recorded as a retirement, `enable` would lift it.
         if not member.is_locked:
             self._update(row, lambda was: replace(was, retired=was.retired | {name}))
         self._run("ALTER ROLE {} NOLOGIN PASSWORD NULL", name)
@@ -283,6 +284,7 @@ class Slots:
     def _retire_original(self, row: Row, name: str, member: Member) -> None:
         self._run("ALTER ROLE {} PASSWORD NULL", name)
         is_retired, before = self._expiry(name)
+        # `enable` undoes only one retirement, and an administrator's expiry must stay visible.
         if not (is_retired or member.is_disabled or member.role.expired):
             self._update(
                 row, lambda was: replace(was, retired=was.retired | {name}, valid_until=before)
