@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from hooks.clients.postgres.databases.adoption import Dependent
+from hooks.clients.postgres.values import Rotation
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, Taken
 from tests.support.postgres.client import (
@@ -124,3 +125,35 @@ def test_another_tenant_counts_as_a_user_only_if_it_uses_this_database(
 
     assert before == [Dependent(other.role, is_managed=True, has_grants=False, is_connected=False)]
     assert dependents() == [replace(before[0], has_grants=True, is_connected=True)]
+
+
+def test_adoption_with_a_new_password_unlocks_the_owner_and_replaces_its_password(
+    env, admin, existing
+):
+    env.sql("ALTER ROLE {} NOLOGIN", existing.role)
+
+    admin.adoption.take_over(existing, former="", keep=(), credentials=credentials_of(existing))
+
+    assert env.bind().log_in(env.endpoint, credentials_of(existing)).role == existing.role
+
+
+def test_adopted_login_keeps_its_access_level_and_its_slots(admin, row):
+    login = replace(row, access="ReadOnly", salt="c2FsdA==", rotation=Rotation(slots={"a": 7}))
+
+    admin.adoption.register_login(login)
+
+    assert admin.logins.rows.row(row.uid) == login
+
+
+def test_session_of_a_role_with_a_slots_oid_does_not_count_for_its_tenant(
+    env, admin, existing, connect
+):
+    application = make_role(env, "application")
+    other = create_account(admin.tenants, planned(f"{existing.role}_other"))
+    stale = {f"{other.role}_a": admin.tenants.roles.role(application.username).oid}
+    admin.tenants.slots.record(other, lambda rotation: replace(rotation, slots=stale))
+    connect(application, dbname=existing.database)
+
+    dependents = admin.adoption.dependents(existing.database)
+
+    assert [each.name for each in dependents if each.is_connected] == [application.username]

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
+from itertools import count
 
 import psycopg
 import pytest
 
 from hooks.clients import Admin, Available, Database, Row
+from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, Denied, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
@@ -522,3 +524,24 @@ def test_drop_does_not_terminate_the_consumer_of_a_replication_slot(env, admin, 
 
     assert cause.startswith(f"its replication slot {row.name!r} is being read")
     assert terminated(clients) == set()
+
+
+@pytest.mark.parametrize("after_check", [1, 2])
+def test_repeated_drop_spares_a_database_that_is_created_meanwhile(
+    env, admin, row, monkeypatch, after_check
+):
+    run = PostgresConnection.rows
+    checks = count(1)
+
+    def run_and_create(connection, query, *values):
+        result = run(connection, query, *values)
+        if "FROM pg_database" in str(query) and next(checks) == after_check:
+            env.sql("CREATE DATABASE {} OWNER {}", row.database, env.login.username)
+        return result
+
+    monkeypatch.setattr(PostgresConnection, "rows", run_and_create)
+
+    with suppress(Taken):
+        admin.databases.drop_database(row.database, oid=7)
+
+    assert admin.databases.database(row.database) is not None

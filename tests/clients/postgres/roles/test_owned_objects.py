@@ -7,7 +7,7 @@ import pytest
 
 from hooks.core.advice import KEEP_OBJECTS
 from hooks.core.errors import Blocked
-from tests.support.postgres.client import provision
+from tests.support.postgres.client import credentials_of, database_endpoint, provision
 from tests.support.tables import rows
 
 MEMBER = "GRANT {owner} TO {role}"
@@ -39,3 +39,18 @@ def test_advice_keeps_objects_without_raising_their_privileges(
         admin.tenants.roles.drop_role(other.role, oid=other.role_oid)
 
     assert advice.format(**names) in refusal.value.detail
+
+
+def test_advice_for_one_database_does_not_give_away_another(env, admin, row, other):
+    provision(admin, row)
+    env.sql("CREATE DATABASE {0} OWNER {0}", other.role)
+    env.sql("CREATE TABLE t (); ALTER TABLE t OWNER TO {}", other.role, database=row.database)
+    endpoint = database_endpoint(env, row)
+
+    with (
+        env.bind().owner(endpoint, credentials_of(row), other.role, admin.blockers) as owner,
+        pytest.raises(Blocked) as refusal,
+    ):
+        owner.revoke_all(env.login.username)
+
+    assert f"To keep them, follow {KEEP_OBJECTS}" in refusal.value.detail

@@ -8,7 +8,13 @@ import pytest
 
 from hooks.clients.postgres.roles import slots
 from hooks.core.errors import Denied
-from tests.support.postgres.client import credentials_of, make_role
+from tests.support.postgres.client import (
+    create_account,
+    create_slot,
+    credentials_of,
+    make_role,
+    planned,
+)
 from tests.support.server.process import until
 from tests.support.tables import rows
 
@@ -64,11 +70,14 @@ def test_retirement_removes_the_password_until_the_role_is_enabled(env, admin, t
     for _ in range(2):
         retire(admin, tenant, name)
     retired = members(admin, tenant)[name]
+    due = members(admin, tenant).previous()
     passwords = env.query("SELECT rolpassword FROM pg_authid WHERE rolname = %s", name)
     enable(admin, tenant, name)
 
     assert passwords == [(None,)]
     assert retired.is_retired
+    assert not retired.is_locked
+    assert name not in due
     assert not retired.admits_password
     assert members(admin, tenant)[name].admits_password
 
@@ -206,3 +215,49 @@ def test_slot_is_in_use_only_where_it_has_objects_privileges_or_sessions(
     assert unused == set()
     assert elsewhere == {"is_used_elsewhere", "has_sessions"}
     assert uses() == elsewhere | {"owns_objects", "has_grants"}
+
+
+def test_dropped_login_takes_its_slots_and_privileges_with_it(env, admin, tenant):
+    login = create_account(admin.logins, planned(tenant.database, f"{tenant.role}_reader"))
+    create_slot(admin.logins, login)
+    env.sql("GRANT CONNECT ON DATABASE {} TO {}", tenant.database, login.role)
+
+    admin.logins.roles.drop_role(login.role, oid=login.role_oid)
+
+    assert admin.logins.slots.members(login) == {}
+
+
+def test_retired_slot_that_was_given_login_again_no_longer_counts_as_retired(
+    env, admin, tenant, slot
+):
+    retire(admin, tenant, slot)
+    before = members(admin, tenant).previous(tenant.role)
+
+    env.sql("ALTER ROLE {} LOGIN", slot)
+
+    assert not before
+    assert list(members(admin, tenant).previous(tenant.role)) == [slot]
+
+
+def test_retirement_does_not_extend_an_administrators_future_expiry(env, admin, other):
+    env.sql("ALTER ROLE {} VALID UNTIL '2999-01-01'", other.role)
+
+    retire(admin, other, other.role)
+    enable(admin, other, other.role)
+
+    expiry = "SELECT rolvaliduntil::date::text FROM pg_roles WHERE rolname = %s"
+    assert env.query(expiry, other.role) == [("2999-01-01",)]
+
+
+def test_slot_gets_the_same_values_whether_or_not_a_setting_is_a_list(
+    env, admin, tenant, slot, connect
+):
+    path = """SELECT set_config('search_path', 'App, "Two, words"', false)"""
+    connect(env.superuser, path, f"ALTER ROLE {tenant.role} SET search_path FROM CURRENT")
+    env.sql("ALTER ROLE {} SET application_name = 'Shop, web'", tenant.role)
+
+    admin.tenants.slots.copy_settings(tenant, members(admin, tenant))
+
+    session = connect(credentials_of(tenant, slot))
+    assert session.execute("SHOW search_path").fetchall() == [('app, "Two, words"',)]
+    assert session.execute("SHOW application_name").fetchall() == [("Shop, web",)]
