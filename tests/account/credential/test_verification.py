@@ -85,3 +85,13 @@ def test_password_from_the_secret_is_never_set_on_a_role():
 )
 def test_only_a_working_version_is_recorded_as_accepted(changes, expected):
     assert [each.action for each in acceptance(facts(**changes).account)] == expected
+
+
+@rows(("in_use", "is_retired"), {"previous": ("orders", True), "in use": ("orders_a", False)})
+def test_outdated_record_does_not_retire_the_role_in_use(in_use, is_retired):
+    seen = facts(
+        server=with_rotation(retired=frozenset({"orders_a"})),
+        credential=naming(in_use),
+        members=members(orders_a=MEMBER),
+    )
+    assert bool(revocation.pending(seen.account)) is is_retired

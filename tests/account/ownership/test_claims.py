@@ -3,9 +3,11 @@
 from dataclasses import replace
 
 from hooks.account.credential.gates import TakeOverCredential, credential_stored
+from hooks.account.ownership.adoption import password_steps
 from hooks.account.ownership.registration import DiscardRow
 from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
+from hooks.core.reads import UNREAD
 from tests.support.builders import (
     CREDENTIAL,
     FRESH,
@@ -91,3 +93,14 @@ def test_restored_secret_prevents_an_empty_database_in_place_of_a_lost_one():
     verdict = evaluate(facts(FRESH, secret=restored)).verdict
     assert verdict.reason == "Conflict"
     assert "restore the server from a backup" in verdict.message
+
+
+def test_adoption_is_not_advised_for_a_credential_of_another_owner():
+    seen = facts(FRESH, credential=replace(CREDENTIAL, owner={"tenant-uid": "other"}))
+    message = evaluate(seen).verdict.message
+    assert "has another owner" in message
+    assert "--apply" not in message
+
+
+def test_new_password_is_not_advised_while_the_stored_one_is_unreadable():
+    assert password_steps(ROW, Unavailable("OpenBao", "sealed"), UNREAD) == []

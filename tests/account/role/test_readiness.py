@@ -2,10 +2,11 @@
 
 from dataclasses import replace
 
+from hooks.account.role.limits import SetConnectionLimit
 from hooks.account.server import Instance, Previous
 from hooks.clients import Credentials
 from hooks.core.instance_options import ALLOWED_ATTRIBUTES, CONNECTION_LIMIT
-from tests.support.accounts.members import MEMBER, members
+from tests.support.accounts.members import MEMBER, members, with_row
 from tests.support.builders import CREDENTIAL, OBSERVED_SERVER, ROLE, evaluate, facts, instance
 from tests.support.tables import outcome, rows
 
@@ -64,3 +65,12 @@ def test_advice_to_unlock_a_role_keeps_its_connection_limit(annotations, current
         members=members(orders_a=locked),
     )
     assert evaluate(seen).verdict.message.endswith(f'"orders_a" CONNECTION LIMIT {advised}')
+
+
+@rows(
+    ("limit", "expected"),
+    {"valid": ("20", SetConnectionLimit("orders", 20)), "invalid": ("many", "InstanceNotReady")},
+)
+def test_new_role_is_not_enabled_without_its_connection_limit(limit, expected):
+    seen = facts(instance=annotated({CONNECTION_LIMIT: limit}), server=with_row(was_enabled=False))
+    assert outcome(evaluate(seen)) == ("RoleReady", "CredentialCreated", expected)
