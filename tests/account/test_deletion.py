@@ -9,6 +9,7 @@ from hooks.core.errors import Unavailable
 from hooks.core.reads import ABSENT, Found
 from hooks.shared import manifests
 from hooks.tenant.deletion import evaluate_removal
+from tests.support.accounts.rotation import Account
 from tests.support.builders import ACCOUNT, CREDENTIAL, ROLE, ROW, external_secret
 from tests.support.tables import outcome, rows
 
@@ -81,3 +82,14 @@ def test_everything_is_deleted_despite_a_change_since_provisioning(env, change):
     finally:
         env.set_base_path(env.base_path)
     assert env.resources() == set()
+
+
+def test_slot_is_dropped_after_its_original_role_was_dropped_manually(env):
+    env.create_ready_tenant()
+    account = Account(env)
+    slot = account.start()
+    env.as_superuser("DROP DATABASE {me} (FORCE)", "DROP ROLE {me}")
+    assert account.roles() == [slot.name]
+    env.delete()
+    env.settle()
+    assert account.roles() == []

@@ -80,3 +80,12 @@ def test_revocation_does_not_wait_for_the_approval_of_an_outdated_credential():
     account = facts(credential=Outdated(OLD), spec=REVOKING).account
     assert account.is_revoked
     assert account.verified_credential == OLD
+
+
+def test_unreadable_credential_is_not_absent_during_a_revocation():
+    sealed = Unavailable("OpenBao", "sealed")
+    assert facts(credential=sealed, spec=REVOKING).account.credential == sealed
+
+
+def test_secret_does_not_stand_in_for_a_deleted_credential():
+    assert current_credentials(facts(credential=None).account) is None

@@ -87,11 +87,18 @@ def test_only_a_working_version_is_recorded_as_accepted(changes, expected):
     assert [each.action for each in acceptance(facts(**changes).account)] == expected
 
 
-@rows(("in_use", "is_retired"), {"previous": ("orders", True), "in use": ("orders_a", False)})
-def test_outdated_record_does_not_retire_the_role_in_use(in_use, is_retired):
+@rows(
+    ("in_use", "slot", "is_retired"),
+    {
+        "previous": ("orders", MEMBER, True),
+        "in use": ("orders_a", MEMBER, False),
+        "unmanaged": ("orders", replace(MEMBER, is_recorded=False), False),
+    },
+)
+def test_only_a_previous_role_of_the_account_is_retired_again(in_use, slot, is_retired):
     seen = facts(
         server=with_rotation(retired=frozenset({"orders_a"})),
         credential=naming(in_use),
-        members=members(orders_a=MEMBER),
+        members=members(orders_a=slot),
     )
     assert bool(revocation.pending(seen.account)) is is_retired

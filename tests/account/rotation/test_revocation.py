@@ -173,8 +173,9 @@ def test_revocation_is_remembered_after_rotation_is_turned_off(env):
     account = Account(env)
     leaked = account.credentials()
     current = account.annotate(rotate_now="leak", rotate_every="3650d")
-    published = account.annotate(rotate_every=None)
-    assert published == current
+    with env.session(current) as session:
+        account.annotate(rotate_every=None)
+        assert try_sql(session, "SELECT 1") == SUCCEEDED
     env.put(username=leaked.name, password=leaked.password)
     account.reconcile()
     assert not account.works(leaked)
