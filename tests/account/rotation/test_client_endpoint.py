@@ -31,6 +31,7 @@ def reject_other_roles(monkeypatch, admitted):
     monkeypatch.setattr(Postgres, "log_in_as_client", log_in)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("relay")
 @pytest.mark.parametrize("schedule", ["30d", None])
 def test_role_that_the_pooler_rejects_is_not_published(env, monkeypatch, schedule):

@@ -71,6 +71,7 @@ def name_retired_role(env):
     env.put(username=env.name, password="chosen")
 
 
+@pytest.mark.variants("exhaustive", keep="^publish")
 @rows(
     ("prepare", "write"),
     {
