@@ -26,6 +26,7 @@ from tests.support.accounts.login_facts import (
     with_account,
 )
 from tests.support.builders import (
+    DATABASE,
     NOW,
     OBSERVED_INSTANCE,
     ROLE,
@@ -86,6 +87,11 @@ def new(*conflicts, role=None, credential=None, **changes) -> LoginFacts:
         ),
         "another database of this name": (
             seen(tenant_row=replace(ROW, database_oid=7)),
+            "TenantReady",
+            "TenantNotReady",
+        ),
+        "a database with another owner": (
+            seen(server=replace(SERVER, database=replace(DATABASE, owner_oid=7))),
             "TenantReady",
             "TenantNotReady",
         ),
@@ -210,6 +216,23 @@ def test_login_that_a_restored_server_lacks_is_registered_again(credential) -> N
 )
 def test_secret_is_maintained_only_for_the_database_of_its_tenant(facts, is_maintained) -> None:
     assert status.report(facts).owns_database is is_maintained
+
+
+def test_lost_password_gets_no_command_that_would_replace_the_tenants_too() -> None:
+    message = evaluate(seen(credential=None)).verdict.message
+    assert "kubectl hooks adopt" in message
+    assert "--apply" not in message
+
+
+@rows(
+    "facts",
+    {
+        "without its password": seen(credential=None, others=1),
+        "without its row": seen(server=UNREGISTERED, others=1),
+    },
+)
+def test_quota_does_not_block_the_recovery_of_an_existing_login(facts) -> None:
+    assert evaluate(with_account(facts, instance=LIMITED_INSTANCE)).gate != "WithinQuota"
 
 
 def test_crd_phases_match_gate_phases() -> None:

@@ -12,7 +12,7 @@ from hooks.core.errors import Denied, Unavailable
 from hooks.core.reads import UNREAD
 from hooks.login.privileges import privileges_usable, urgent
 from hooks.login.writes import GiveRights, NarrowPrivileges, RevokeMembership, RevokeUnlisted
-from tests.support.accounts.login_facts import OWN, seen, spec, with_account
+from tests.support.accounts.login_facts import OWN, evaluate, seen, spec, with_account
 from tests.support.accounts.privileges import entry
 from tests.support.builders import ROW, SECRET
 from tests.support.tables import rows
@@ -122,3 +122,24 @@ def test_login_is_ready_only_if_it_can_use_the_database_safely(facts, probe, is_
         facts, secrets=SecretFacts(OWN.uid, None, SECRET), probes=Probes(probe)
     )
     assert isinstance(privileges_usable(published), Met) is is_usable
+
+
+@rows(
+    ("facts", "is_change"),
+    {
+        "another level": (holding(INSERT, row=WRITER, spec=LIST), True),
+        "other defaults": (holding(FUTURE_INSERT, row=CUSTOM, spec=LIST), True),
+        "a manual grant": (holding(INSERT, row=CUSTOM, spec=LIST), False),
+    },
+)
+def test_revocation_that_changes_the_access_is_recorded_as_unfinished(facts, is_change):
+    assert evaluate(facts).action.is_change is is_change
+
+
+def test_upgrade_that_waits_does_not_revoke_the_owners_grants():
+    assert list(urgent(holding(INSERT, spec=READ_WRITE))) == []
+
+
+def test_empty_annotation_does_not_reapply_privileges():
+    options = replace(spec().options, reapply_privileges="")
+    assert evaluate(seen(spec=replace(spec(), options=options))).action is None

@@ -532,6 +532,16 @@ def test_extensions_are_installed_and_recorded(
     assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", expected)
 
 
+def test_note_on_the_locale_does_not_hide_a_missing_extension() -> None:
+    wanted = spec(extensions=["pg_trgm"])
+    seen = facts(
+        spec=replace(wanted, options=replace(wanted.options, encoding="LATIN1")),
+        server=server(database=replace(DATABASE, locale={"encoding": "UTF8"})),
+        available=(BY_ADMIN,),
+    )
+    assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", "ProvisioningFailed")
+
+
 OFFERED = (
     Available("fuzzy", by_owner=True),
     Available("geocoder", by_owner=True, requires=("gis", "fuzzy")),

@@ -60,6 +60,10 @@ def step_names(facts: TenantFacts) -> list[StepName]:
             observed(role=replace(ROLE, oid=7), database=replace(DATABASE, oid=8, owner_oid=7)),
             ["restored"],
         ),
+        "only-the-role-replaced": (
+            observed(role=replace(ROLE, oid=7), database=replace(DATABASE, owner_oid=7)),
+            ["restored"],
+        ),
         "replaced-by-a-copy": (
             observed(database=replace(DATABASE, oid=8), renamed_database="aside"),
             ["restored"],
@@ -132,6 +136,14 @@ def test_plan_lists_required_adoption_steps(facts: TenantFacts, expected: list[S
         ),
         "foreign-database": (
             observed(None, conflicts=(replace(ROW, uid="x", name="other"),), credential=None),
+            "registered for another Tenant",
+        ),
+        "retained-with-another-role": (
+            observed(None, conflicts=(replace(RETAINED, name="x", role="x"),), credential=None),
+            "registered for another Tenant",
+        ),
+        "role-of-another-retained-database": (
+            observed(None, conflicts=(replace(RETAINED, name="x", database="x"),), credential=None),
             "registered for another Tenant",
         ),
         "previous-instance-exists": (

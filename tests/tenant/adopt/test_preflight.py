@@ -146,3 +146,10 @@ def test_verified_or_replaced_password_is_no_obstacle(tenant, findings):
 
 def test_secret_without_its_database_needs_approval_to_start_empty():
     assert plan(facts(FRESH, secret=LEFT_OVER_SECRET), INSTANCE_UIDS).required == {"lost"}
+
+
+def test_admin_role_is_not_advised_to_give_up_its_attributes():
+    admin = replace(UNREGISTERED.role, attributes=frozenset({"CREATEROLE"}))
+    tenant = facts(FRESH, server=replace(UNREGISTERED, role=admin, admin_role=ROW.role))
+    (problem,) = plan(tenant, INSTANCE_UIDS).problems
+    assert "ALTER ROLE" not in problem
