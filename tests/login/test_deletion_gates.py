@@ -123,3 +123,8 @@ def test_role_that_another_cluster_adopted_is_not_advised_to_be_dropped():
     facts = deleting(OF_ANOTHER_INSTANCE, tenant_row=replace(ROW, uid="theirs"))
     message = decide(DELETION_GATES, facts).verdict.message
     assert "remove the finalizer, which drops nothing" in message
+
+
+def test_role_without_a_row_is_advised_to_be_adopted_before_its_deletion():
+    message = decide(DELETION_GATES, deleting(Snapshot(None, role=ROLE))).verdict.message
+    assert "--apply restored" in message

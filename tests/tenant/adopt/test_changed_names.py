@@ -43,6 +43,19 @@ def recreated(*conflicts, credential=STORED, **changes):
             "spec.instanceRef was 'old'",
         ),
         "database": (recreated(replace(RETAINED, database="old")), "spec.database was 'old'"),
+        "database that would be created empty": (
+            builders.facts(
+                FRESH,
+                server=replace(
+                    OBSERVED_SERVER,
+                    row=None,
+                    database=None,
+                    conflicts=(replace(RETAINED, database="old"),),
+                ),
+                credential=STORED,
+            ),
+            "spec.database was 'old'",
+        ),
         "role": (recreated(replace(RETAINED, role="old")), "spec.loginRole was 'old'"),
         "managed row": (recreated(replace(RENAMED, state="managed")), f"{OLD_SECRET} the registry"),
         "its own row": (
