@@ -74,3 +74,10 @@ def test_advice_to_unlock_a_role_keeps_its_connection_limit(annotations, current
 def test_new_role_is_not_enabled_without_its_connection_limit(limit, expected):
     seen = facts(instance=annotated({CONNECTION_LIMIT: limit}), server=with_row(was_enabled=False))
     assert outcome(evaluate(seen)) == ("RoleReady", "CredentialCreated", expected)
+
+
+def test_renamed_role_is_not_advised_to_be_replaced_and_may_be_another_teams():
+    seen = facts(server=replace(OBSERVED_SERVER, role=None, renamed_role="aside"))
+    message = evaluate(seen).verdict.message
+    assert "first check whose it is. To rename it back, run ALTER ROLE" in message
+    assert "--apply" not in message
