@@ -2,6 +2,9 @@
 
 SYNTAX = "write one 'name: value' per line, in YAML, and quote values with special characters"
 
-_WRITE_OUT = "write out each value. In quotes, a leading * or & would be part of the value"
-ANCHORS = f"YAML anchors and aliases are not supported: {_WRITE_OUT}"
-OUTER_ANCHORS = f"aliases of YAML anchors outside the annotation are not supported: {_WRITE_OUT}"
+_IN_QUOTES = "In quotes, a leading * or & would be part of the value"
+ANCHORS = f"write out each value: YAML anchors and aliases are not supported. {_IN_QUOTES}"
+OUTER_ANCHORS = (
+    "write out each value: aliases of YAML anchors outside the annotation are not supported."
+    f" {_IN_QUOTES}"
+)

@@ -38,7 +38,7 @@ def test_values_are_normalized(text, expected):
         ("work_mem=64MB", "write one 'name: value' per line"),
         ("[" * 4000, "write one 'name: value' per line"),
         ("jit: on\n---\njit: off", "write one 'name: value' per line"),
-        ("search_path: *app", "aliases of YAML anchors outside the annotation are not supported"),
+        ("search_path: *app", "write out each value: aliases of YAML anchors .* not supported"),
         ("role: postgres", "remove role. The allowed parameters are search_path, TimeZone"),
         ("local_preload_libraries: x", "remove local_preload_libraries. The allowed"),
         ("app.tenant: a", "remove app.tenant: only a superuser"),
