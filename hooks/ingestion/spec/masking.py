@@ -7,7 +7,7 @@ key can hold a credential, so only known harmless keys keep their values.
 
 JSON in an SQL statement is scanned, not parsed, so that it is masked even if it is malformed.
 
-A list of secret names would always lag behind those clients. `context` holds Druid's own settings,
+A list of secret names would always lag behind other clients. `context` holds Druid's own settings,
 so it is masked by name. Hashes use the unmasked spec.
 """
 
