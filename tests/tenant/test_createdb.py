@@ -134,9 +134,9 @@ def test_advice_quotes_the_name_that_the_owner_gave_its_database(env):
     statement = f'ALTER DATABASE {quote(renamed)} RENAME TO "{env.name}"'
     env.settle()
     assert env.status().reason == "Conflict"
-    assert env.ready()["message"].endswith(f": run {statement}")
+    assert env.ready()["message"].endswith(f"To rename it back, run {statement}")
     dry_run = adopt(env)
-    assert f": run {statement}\n" in dry_run.output
+    assert f"To rename it back, run {statement}\n" in dry_run.output
     run(env, statement)
     env.settle()
     assert env.status().reason == "Ready"
