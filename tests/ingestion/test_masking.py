@@ -89,6 +89,7 @@ def test_decimal_in_a_free_form_map_is_masked():
         "part of a URL": (["https://idp"], "GET https://idp/a?code=b", "GET ***/a?code=***"),
         "space in a URL": (["my key"], "https://a?b=my key&c=d", "https://a?b=***&c=***"),
         "special characters": (["a+b(c"], "for a+b(c", "for ***"),
+        "too many matches": (["open"], "open, " * 1001, "***"),
         "too short to search for": (["all"], "not allowed", "not allowed"),
     },
 )
@@ -116,6 +117,14 @@ def test_password_of_the_router_stays_out_of_the_status(env, password, quoted):
     env.druid.tasks.fail(env.task(), f"401 for {quoted}")
     env.settle()
     assert env.status()["task"]["error"] == "401 for ***"
+
+
+def test_only_the_newest_errors_of_a_supervisor_are_read(env):
+    env.start(KAFKA, "kafka")
+    (supervisor,) = env.druid.supervisors.values()
+    supervisor.errors = ["oldest", *["repeated"] * 100]
+    env.sync()
+    assert env.status()["supervisor"]["errors"] == ["repeated"]
 
 
 def test_truncation_of_a_message_leaves_no_part_of_a_secret(env):

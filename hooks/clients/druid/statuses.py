@@ -22,6 +22,8 @@ from hooks.clients.druid.values import (
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
 """A time in UTC, such as `2026-03-01T12:00:30.123Z`."""
 _MAX_NAME, _MAX_STATE = 255, 64
+_MAX_ERRORS = 100
+"""Each is searched for secrets, and a team's own Router can send any number."""
 """In characters. The API server rejects the whole status if one field is too long."""
 _WAITS: dict[str, TaskWait] = {"PENDING": "slot", "WAITING": "lock"}
 
@@ -68,6 +70,7 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
     healthy = payload.get("healthy")
     suspended = payload.get("suspended")
     states = (payload.get(key) for key in ("state", "scheduleStatus", "status"))
+    errors = _errors(payload.get("recentErrors")) or tuple(_failures(payload))
     parsed = Supervisor(
         id=body["id"][:_MAX_NAME],
         state=next(filter(None, map(string, states)), "")[:_MAX_STATE],
@@ -78,7 +81,7 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
         stream=string(payload.get("stream")),
         topics=supervised_topics(payload),
         committed_topics=committed_topics(payload),
-        errors=_errors(payload.get("recentErrors")) or tuple(_failures(payload)),
+        errors=errors[:_MAX_ERRORS],
         active_tasks=tuple(active_tasks(payload)),
     )
     return _with_compaction_health(parsed, payload)

@@ -17,6 +17,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
+from itertools import islice
 from typing import Literal
 
 from hooks.clients.druid.values import Document
@@ -36,6 +37,7 @@ from hooks.shared.masking import (
 )
 
 _MAX_SECRETS = 200
+_MAX_MATCHES = 1000
 _MIN_SECRET_LENGTH = 4
 
 _URL = re.compile(r'://(?:[^\s"\\]|\\++(?!"))++')
@@ -79,9 +81,11 @@ def hide(text: str, content: Document, password: str = "") -> str:
     if password:
         secrets.add(password)
     # Find them all first: masking one would make another that overlaps it unrecognizable.
-    spans = list(_url_credentials(text))
-    for secret in secrets:
-        spans += _occurrences(secret, text)
+    matches = (span for secret in secrets for span in _occurrences(secret, text))
+    spans = list(islice(matches, _MAX_MATCHES + 1))
+    if len(spans) > _MAX_MATCHES:
+        return MASK
+    spans += _url_credentials(text)
     # A secret with a space or a quote ends a URL early, so the rest of that URL is found only now.
     return _without_url_credentials(_mask_spans(text, spans))
 
