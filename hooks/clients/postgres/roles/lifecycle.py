@@ -239,16 +239,17 @@ class Roles:
     @translating("cannot disable the logins of other namespaces")
     def forbid_logins_elsewhere(self, database: str, namespace: str) -> None:
         """Disable the PostgreSQLLogins that other namespaces have in a database."""
-        if self._table.has_logins():
-            for (name,) in self._table.read(_FOREIGN_LOGINS, [database, namespace]):
-                self.forbid_login(name)
-                self._drain(name)
-
-    def _drain(self, name: str) -> None:
-        """Terminate the clients that were logging in while an account was being disabled."""
-        for oid in (*self.slots_of(name).values(), self._role_oid(name)):
-            if oid is not None:
-                self.sessions.drain_clients(oid)
+        if not self._table.has_logins():
+            return
+        disabled: list[int] = []
+        for (name,) in self._table.read(_FOREIGN_LOGINS, [database, namespace]):
+            self.forbid_login(name)
+            disabled += self.slots_of(name).values()
+            if oid := self._role_oid(name):
+                disabled.append(oid)
+        if disabled:
+            # Waiting for a stalled session to end would leave the previous owner's role open.
+            self.sessions.end_late_clients(*disabled)
 
     @translating("cannot drop the role")
     def drop_role(self, name: str, *, oid: int) -> None:

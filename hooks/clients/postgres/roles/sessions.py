@@ -54,12 +54,16 @@ class RoleSessions:
         """Terminate the role's clients, and return how many there were."""
         return self._terminate(self._connection.rows(CLIENTS.format(oid="%s"), [oid]))
 
+    def end_late_clients(self, *oids: int) -> int:
+        """Terminate the clients of roles that were just disabled, and return their number."""
+        # A client that has just authenticated is not listed at once.
+        self._connection.rows("SELECT pg_sleep(0.05)")
+        return sum(self.end_clients(oid) for oid in oids)
+
     def drain_clients(self, oid: int) -> None:
         """Return once a role that no longer admits clients has none."""
         for _ in range(_POLLS):
-            # A client that has just authenticated is not listed at once.
-            self._connection.rows("SELECT pg_sleep(0.05)")
-            if not self.end_clients(oid):
+            if not self.end_late_clients(oid):
                 return
         raise Blocked(SYSTEM, "a terminated session of the role has not ended yet")
 

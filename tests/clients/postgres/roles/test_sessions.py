@@ -1,5 +1,7 @@
 """Ending a role's access terminates all of its sessions, and others only if they block that."""
 
+import os
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
@@ -192,3 +194,17 @@ def test_moved_database_disables_only_the_logins_of_its_former_namespace(env, ad
 
     names = (login.role, new.role, elsewhere.role, unmanaged)
     assert [name for name in names if not admin.logins.roles.role(name).can_login] == [login.role]
+
+
+def test_session_that_is_slow_to_end_does_not_keep_other_logins_open(admin, login, connect):
+    second = create_account(admin.logins, planned(login.database, f"{login.role}_second"))
+    backend = connect(credentials_of(login)).info.backend_pid
+
+    os.kill(backend, signal.SIGSTOP)
+    try:
+        move_database(admin, login)
+    finally:
+        os.kill(backend, signal.SIGCONT)
+
+    names = (login.role, second.role)
+    assert [name for name in names if admin.logins.roles.role(name).can_login] == []
