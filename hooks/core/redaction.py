@@ -6,6 +6,15 @@ import re
 
 from hooks.shared.masking import MASK
 
+_KEY = r"(?:password|passwd|token|secret|secret_id)(?:\s*=\s*|\\?[\"']\s*:\s*)"
+# A value that ends in a backslash seems to continue, so the next secret's quote must not end it.
+_VALUES = (
+    rf"'(?:{_KEY}'|''|\\.|[^'\\])*+'?",
+    rf'"(?:{_KEY}"|\\.|[^"\\])*+"?',
+    r'\\"(?:\\\\\\.|[^"])*+"?',  # JSON inside a quoted string
+    r"[^\s'\"\\,;&}]+",
+)
+
 _SECRET_VALUES: tuple[tuple[re.Pattern[str], str], ...] = (
     # A private key in PEM format, even if its end is cut off.
     (re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*KEY-----|$)", re.S), MASK),
@@ -22,14 +31,7 @@ _SECRET_VALUES: tuple[tuple[re.Pattern[str], str], ...] = (
     # The password in a URL, such as `postgresql://orders:PASSWORD@host`.
     (re.compile(r"(?i)\b(\w+://[^\s:/@]*):[^\s/]+@"), rf"\1:{MASK}@"),
     # The value in `password=abc` or `"token": "abc"`, also with escaped quotes or cut off.
-    (
-        re.compile(
-            r"(?i)(password|passwd|token|secret|secret_id)(\s*=\s*|\\?[\"']\s*:\s*)"
-            r"('(?:[^'\\]|\\.)*+'?|\"(?:[^\"\\]|\\.)*+\"?|\\\"[^\"]*+\"?|[^\s'\"\\,;&}]+)",
-            re.S,
-        ),
-        rf"\1\2{MASK}",
-    ),
+    (re.compile(f"({_KEY})(?:{'|'.join(_VALUES)})", re.I | re.S), rf"\1{MASK}"),
 )
 
 

@@ -42,6 +42,10 @@ def test_secret_is_recognized_by_its_format(secret):
         ("password='p\\\n4ss'", "password=***"),
         (r"password='p\'4 ss' user='u'", "password=*** user='u'"),
         (r'{"password": "p\"4 ss\\", "token": "t"}', '{"password": ***, "token": ***}'),
+        ("password='p''4 ss' user='u'", "password=*** user='u'"),
+        (r"{\"password\":\"p\\\"4 ss\\\\\",\"a\":1}", r"{\"password\":***,\"a\":1}"),
+        (r"token='t\' password='p4 ss' user='u'", "token=*** user='u'"),
+        (r'token="t\" password="p4 ss" user="u"', 'token=*** user="u"'),
     ],
 )
 def test_secret_is_recognized_by_its_position(text, expected):
