@@ -22,9 +22,9 @@ from hooks.clients.druid.values import (
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
 """A time in UTC, such as `2026-03-01T12:00:30.123Z`."""
 _MAX_NAME, _MAX_STATE = 255, 64
+"""In characters. The API server rejects the whole status if one field is too long."""
 _MAX_ERRORS = 100
 """Each is searched for secrets, and a team's own Router can send any number."""
-"""In characters. The API server rejects the whole status if one field is too long."""
 _WAITS: dict[str, TaskWait] = {"PENDING": "slot", "WAITING": "lock"}
 
 
