@@ -104,7 +104,8 @@ def test_version_script_updates_every_reference(tmp_path: Path) -> None:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     subprocess.run([tmp_path / ".ci" / "version", "123.4.5"], check=True)
-    old = re.compile(rf"(?<![\d.]){re.escape(VERSION)}(?![\d.])")
+    # A figure keeps the version with which it was measured.
+    old = re.compile(rf"(?<!measured with )(?<![\d.]){re.escape(VERSION)}(?![\d.])")
     about_releases = ("CHANGELOG.md", "upgrade.md", "upgrade-older.md", "stored-formats.md")
     files = [
         path for path in tmp_path.rglob("*") if path.is_file() and path.name not in about_releases
