@@ -194,11 +194,8 @@ def take_over(
 
     In the other order, an interruption would leave the new owner with its predecessor's password.
     """
-    predecessor = unused.owner["tenant-uid"]
-    # If metadata cannot be written, fail now: each attempt would displace an earlier version.
-    store.reassign(row.kv_path, unused.owner, was=predecessor)
     written = store.store(row.kv_path, generate(row.role), after=unused.version)
-    store.reassign(row.kv_path, owner, was=predecessor)
+    store.reassign(row.kv_path, owner, was=unused.owner["tenant-uid"])
     return replace(written, owner=owner)
 
 

@@ -52,34 +52,20 @@ def test_tenant_that_waits_for_a_renamed_database_gets_its_own_password(env, is_
     assert can_log_in(env, Credentials(renamed, old.password), renamed)
 
 
-def succeed_a_renamed_tenant(env):
-    """Create a Tenant whose path still has its predecessor's credentials, and return those."""
+@pytest.mark.parametrize("write", ["store", "reassign"])
+def test_interrupted_takeover_does_not_keep_the_previous_password(env, write):
     uid = manifests.uid(env.tenant())
     old = env.owner_credentials()
     retain(env)
     rename_retained(env, uid)
     env.make_tenant()
-    return old
-
-
-@pytest.mark.parametrize(("number", "write"), [(1, "reassign"), (2, "store"), (3, "reassign")])
-def test_interrupted_takeover_does_not_keep_the_previous_password(env, number, write):
-    old = succeed_a_renamed_tenant(env)
-    injector = FaultInjector("killed after", at=number)
+    injector = FaultInjector("killed after", spared=frozenset({"insert_row", "store"} - {write}))
     with suppress(Killed):
         env.sync(wrap=injector.services)
     env.settle()
-    assert injector.writes[-1] == write
+    assert write in injector.writes
     assert env.reason() == "Ready"
     assert not can_log_in(env, old, env.name)
-
-
-def test_takeover_adds_no_version_while_the_owner_cannot_be_changed(env):
-    old = succeed_a_renamed_tenant(env)
-    injector = FaultInjector("refused", spared=frozenset({"insert_row", "store"}))
-    env.sync(wrap=injector.services)
-    assert "reassign" in injector.writes
-    assert env.services().credentials.read(env.path).credentials.password == old.password
 
 
 @pytest.mark.parametrize("keeps_secret", [False, True], ids=["sync", "lost"])

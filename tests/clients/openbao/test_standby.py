@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pytest
 
+from hooks.account.credential.gates import take_over
 from hooks.clients import Credentials, CredentialStore, StoredCredential
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.core.deadline import Deadline
@@ -14,12 +15,14 @@ from hooks.core.errors import Taken, Unavailable
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.processes import free_port
+from tests.support.accounts.login_facts import OWN
 from tests.support.openbao import BASE, RULES
 from tests.support.postgres.relay import Relay
 from tests.support.server.process import until
 
 OWNER = {"tenant-uid": "4f1c"}
 KNOWN = f"{BASE}/shop/known"
+UNUSED = f"{BASE}/shop/unused"
 REWRITTEN = f"{BASE}/shop/remade"
 FIRST = Credentials("orders", "first-password")
 SECOND = Credentials("orders", "second-password")
@@ -65,7 +68,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> I
             for server in (active, standby)
         ]
         created = Cluster(*stores)
-        for path in (KNOWN, REWRITTEN):
+        for path in (KNOWN, UNUSED, REWRITTEN):
             created.active.reserve(path, OWNER)
             created.active.store(path, FIRST, after=0)
         created.active.store(REWRITTEN, SECOND, after=1)
@@ -127,3 +130,10 @@ def test_write_through_standby_is_visible_immediately(cluster: Cluster) -> None:
     assert known.owner == another
     cluster.standby.destroy(KNOWN)
     assert cluster.standby.read(KNOWN) is None
+
+
+def test_path_is_taken_over_through_a_lagging_standby(cluster: Cluster) -> None:
+    successor = {"tenant-uid": "successor"}
+    unused = StoredCredential(1, OWNER, FIRST)
+    written = take_over(cluster.standby, replace(OWN, kv_path=UNUSED), unused, successor)
+    assert cluster.active.read(UNUSED) == StoredCredential(2, successor, written.credentials)
