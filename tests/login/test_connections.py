@@ -59,19 +59,9 @@ def prepared(env, monkeypatch):
     return counts
 
 
-def test_all_catalog_reads_of_a_first_sync_share_one_prepared_statement(env, prepared, monkeypatch):
-    texts = set()
-    execute = PostgresConnection.execute
-
-    def record_and_execute(connection, query, *arguments):
-        if "AS to_follow" in str(query):
-            texts.add((query, connection.prepare_threshold))
-        return execute(connection, query, *arguments)
-
-    monkeypatch.setattr(PostgresConnection, "execute", record_and_execute)
+def test_reads_of_a_change_share_one_prepared_statement(env, prepared):
     env.make_login()
     env.sync_login()
-    assert len(texts) == 1
     assert prepared == [1]
 
 

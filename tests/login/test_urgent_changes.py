@@ -149,3 +149,12 @@ def test_role_with_unrecorded_oid_is_untouched(env):
     env.settle_login()
     assert env.status_of("reader").reason == "Conflict"
     assert env.effects == []
+
+
+def test_downgrade_needs_no_catalog_that_only_the_advice_reads(env):
+    env.as_owner("CREATE TABLE t (a int)")
+    env.create_ready_login(access="ReadWrite")
+    env.as_superuser("REVOKE SELECT ON pg_sequence, pg_operator FROM PUBLIC", database=env.name)
+    env.edit_login("reader", access="ReadOnly")
+    env.sync_login()
+    assert attempt(env, "DELETE FROM t") == DENIED

@@ -183,7 +183,7 @@ class Postgres:
         """Connect to endpoint.database as its owner, to manage the privileges of `role`."""
         connect = partial(self._open, endpoint, owner, require_auth=_SCRAM)
         with self._owner.use((endpoint, owner), connect) as connection:
-            yield OwnerSession(connection, role, blockers, is_kept=self._owner.is_keeping)
+            yield OwnerSession(connection, role, blockers)
 
     def keeping_owner(self) -> AbstractContextManager[None]:
         """Let calls of `owner` with the same endpoint and credentials share a connection."""

@@ -12,18 +12,18 @@ class KeptConnection:
     """Keeps a connection between its uses during `keeping`, and otherwise closes it after each."""
 
     def __init__(self) -> None:
-        self.is_keeping = False
+        self._is_keeping = False
         self._key: Hashable = None
         self._idle: PostgresConnection | None = None
 
     @contextmanager
     def keeping(self) -> Iterator[None]:
         """Keep the connection until the end of the block, at most."""
-        self.is_keeping = True
+        self._is_keeping = True
         try:
             yield
         finally:
-            self.is_keeping = False
+            self._is_keeping = False
             self.close()
 
     @contextmanager
@@ -37,7 +37,7 @@ class KeptConnection:
         self._idle = None
         with closing_on_error(connection):
             yield connection
-        if self.is_keeping and not connection.closed:
+        if self._is_keeping and not connection.closed:
             self._key = key
             self._idle = connection
         else:

@@ -7,17 +7,17 @@ tables.
 Few databases have tables or views that need more than a privilege on themselves. Only for those,
 `needs` runs a second statement. It is separate so that its failure cannot delay a grant or a
 revocation.
-
-Planning the statement takes ten times as long as running it on a small database. A change of
-privileges reads several times, so `read` and `read_acls` share one text, and with it one plan.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Any
+
+from psycopg.rows import TupleRow
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM, translating
@@ -39,17 +39,11 @@ MAX_GRANTED_FUNCTIONS = 200
 SAMPLE_NAMES = 6
 
 
-def read(
-    connection: PostgresConnection, role: str, access: Access, *, prepare: bool = False
-) -> Privileges:
-    """Read what a role can do in the connected database, and what its tables and views need.
-
-    With `prepare`, the connection keeps the plan for later reads.
-    """
-    values = _values(role, access) | {"follow": True}
-    result = _run(connection, _query(connection), values, prepare=prepare)
-    privileges = _privileges(connection, role, access, result)
-    listed = result.to_follow
+def read(connection: PostgresConnection, role: str, access: Access) -> Privileges:
+    """Read what a role can do in the connected database, and what its tables and views need."""
+    query = objects.query(objects.USER_ROUTINES, needs.to_follow(connection))
+    values = _values(role, access)
+    privileges, listed = _read(connection, role, access, partial(connection.rows, query, values))
     if listed is None:
         return privileges
     return replace(privileges, needs=read_or_error(lambda: needs.read(connection, values, listed)))
@@ -65,7 +59,8 @@ def read_acls(
 ) -> Privileges:
     """Read what a role can do in the connected database, without what its tables and views need.
 
-    Only a change of privileges does that, and repeatedly, so the connection keeps the plan.
+    A change of privileges repeats this read, so the connection keeps its plan. It cannot share the
+    text of `read`, which needs privileges on more catalogs, even in a branch that does not run.
 
     Args:
         connection: a connection to the database, as any role.
@@ -74,31 +69,21 @@ def read_acls(
         names: how many object names to return per group.
         exhaustive: include system objects, and the kinds that no access level covers.
     """
-    query = objects.query(objects.ALL_OTHER_KINDS) if exhaustive else _query(connection)
-    values = _values(role, access) | {"names": names, "follow": False}
+    query = objects.query(objects.ALL_OTHER_KINDS if exhaustive else objects.USER_ROUTINES)
+    values = _values(role, access) | {"names": names}
     if exhaustive:
         values["first"] = "0"
-    result = _run(connection, query, values, prepare=True)
-    return _privileges(connection, role, access, result)
-
-
-def _query(connection: PostgresConnection) -> str:
-    """Return the statement. With `follow`, it also finds the argument for `needs.read`."""
-    to_follow = f"CASE WHEN %(follow)s THEN {needs.to_follow(connection)} END"
-    return objects.query(objects.USER_ROUTINES, to_follow)
+    privileges, _ = _read(connection, role, access, partial(connection.prepared, query, values))
+    return privileges
 
 
 @translating("cannot read the login's privileges")
-def _run(
-    connection: PostgresConnection, query: str, values: dict[str, object], *, prepare: bool
-) -> objects.Result:
-    (row,) = connection.prepared(query, values) if prepare else connection.rows(query, values)
-    return objects.Result(*row)
-
-
-def _privileges(
-    connection: PostgresConnection, role: str, access: Access, result: objects.Result
-) -> Privileges:
+def _read(
+    connection: PostgresConnection, role: str, access: Access, run: Callable[[], list[TupleRow]]
+) -> tuple[Privileges, dict[str, Any] | None]:
+    """Return the privileges, and the argument for `needs.read` if that is needed."""
+    (row,) = run()
+    result = objects.Result(*row)
     database = connection.session_info.database
     if len(result.groups) > MAX_GROUPS:
         raise Blocked(
@@ -110,7 +95,7 @@ def _privileges(
     groups = [_group(each) for each in result.groups]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
     absent = _absent(access, set(result.present), set(result.present_functions))
-    return Privileges(
+    privileges = Privileges(
         role,
         database,
         result.owner,
@@ -122,6 +107,7 @@ def _privileges(
         granted_functions=tuple(FunctionName(*each) for each in result.granted_functions),
         large_object_owners=tuple(result.large_object_owners),
     )
+    return privileges, result.to_follow
 
 
 def _key(*names: str) -> str:

@@ -73,22 +73,16 @@ _APPLY = """
 
 
 class OwnerSession:
-    """A session of the database owner that manages the privileges of one login's role.
+    """A session of the database owner that manages the privileges of one login's role."""
 
-    If the connection `is_kept`, more reads are likely to follow, so `read` prepares its statement.
-    """
-
-    def __init__(
-        self, connection: PostgresConnection, role: str, blockers: locks.Blockers, *, is_kept: bool
-    ) -> None:
+    def __init__(self, connection: PostgresConnection, role: str, blockers: locks.Blockers) -> None:
         self._connection = connection
         self._role = role
         self._blockers = blockers
-        self._is_kept = is_kept
 
     def read(self, access: Access) -> Privileges:
         """Read what the role can do, compared with `access`."""
-        return catalog.read(self._connection, self._role, access, prepare=self._is_kept)
+        return catalog.read(self._connection, self._role, access)
 
     @translating("cannot set the login's privileges")
     def set_access(self, access: Access) -> None:
