@@ -113,8 +113,8 @@ def _count_others(spec: LoginSpec, tenant: Row, session: AccountSession) -> int:
 def refresh(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     """Observe again after the last action."""
     observation = read_or_error(lambda: account.refresh(facts.account, session))
-    facts = role_settings.observe(replace(facts, observation=observation), session)
-    return _with_privileges(facts, session)
+    facts = replace(facts, observation=observation, privileges=UNREAD)
+    return _with_privileges(role_settings.observe(facts, session), session)
 
 
 def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSession) -> Row | None:
