@@ -471,7 +471,8 @@ def test_crds_of_another_release_are_reported(admin, kubectl):
 
 def test_plugin_of_another_release_fails(admin, kubectl, monkeypatch):
     manifest = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
-    deployment = cluster.Workload(manifest, {})
+    (container,) = manifest["spec"]["template"]["spec"]["containers"]
+    deployment = cluster.Workload(manifest, container)
     controller = Controller(kubectl, NAMESPACE)
     monkeypatch.setattr(pod, "__version__", "9.9.9")
     assert pod.check(controller, deployment, has_postgresql=True).plugin.state == "failed"
