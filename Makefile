@@ -20,6 +20,9 @@ MATRIX := --matrix -m "e2e or matrix"
 # The tests start Python hundreds of times; without a bytecode cache each start compiles the code.
 unexport PYTHONDONTWRITEBYTECODE
 NODE := tests/e2e/node
+POSTGRES_TESTS := tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant \
+	tests/plugin/data tests/security tests/commands/test_why_activity.py \
+	tests/docs/test_troubleshooting_applications.py
 IMAGE_PACKAGES := buildah debian-archive-keyring mmdebstrap
 # From Debian 13, buildah needs netavark, but its package does not install it.
 IMAGE_PACKAGES += $(shell grep -q '^1[3-9]' /etc/debian_version 2>/dev/null && echo netavark)
@@ -111,7 +114,7 @@ format: $(STAMP) ## Format the code
 e2e: e2e-package e2e-postgres e2e-apiserver e2e-manual e2e-browser e2e-chart e2e-druid e2e-node e2e-faults e2e-pooler e2e-monitoring ## Run all end-to-end suites except e2e-gitops and e2e-rotation
 
 e2e-package: $(STAMP) image-packages ## Test the installed package, also with the oldest supported dependencies
-	@$(PYTEST) -m e2e tests/e2e/package
+	@$(PYTEST) -m e2e $(or $(TESTS),tests/e2e/package)
 
 pgbouncer:
 	@PATH="$$PATH:/usr/sbin" command -v pgbouncer >/dev/null || test "$$(id -u)" != 0 || \
@@ -124,16 +127,13 @@ e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on 
 		$(APT_INSTALL) '^postgresql-[0-9]+-pgaudit$$'
 	@ls /usr/lib/postgresql/*/lib/postgis-3.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		test -n "$(filter --skip-release,$(PYTEST_OPTIONS))" || $(APT_INSTALL) '^postgresql-[0-9]+-postgis-3$$'
-	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
-		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant \
-		tests/plugin/data tests/security tests/commands/test_why_activity.py \
-		tests/docs/test_troubleshooting_applications.py
+	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup $(or $(TESTS),$(POSTGRES_TESTS))
 
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
-	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser
+	@$(PYTEST) $(MATRIX) $(or $(TESTS),tests/e2e/apiserver metalocal/tests) --ignore metalocal/tests/browser
 
 e2e-manual: $(STAMP) pgbouncer ## Follow the guides on a real kube-apiserver, and compare the output that they show
-	@$(PYTEST) -m e2e tests/e2e/manual
+	@$(PYTEST) -m e2e $(or $(TESTS),tests/e2e/manual)
 
 e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector and the site's search in Chromium
 	@$(PYTEST) -m e2e metalocal/tests/browser tests/e2e/site
@@ -147,13 +147,13 @@ image-packages:
 		$(APT_INSTALL) $(IMAGE_PACKAGES)
 
 e2e-chart: $(STAMP) image-packages ## Test the image and the charts: rendering, upgrades, rollbacks and Argo CD health
-	@$(PYTEST) -m e2e tests/e2e/chart
+	@$(PYTEST) -m e2e $(or $(TESTS),tests/e2e/chart)
 
 e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentication)
 	@{ command -v java && command -v mvn && command -v ss; } >/dev/null || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) openjdk-17-jre-headless maven iproute2
 	@$(BIN)/python -m tests.support.druid.real.artifacts
-	@$(PYTEST) $(MATRIX) tests/e2e/druid tests/clients/druid
+	@$(PYTEST) $(MATRIX) $(or $(TESTS),tests/e2e/druid tests/clients/druid)
 
 e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus, and kube-state-metrics if KUBE_STATE_METRICS_BIN is set
 	@command -v promtool >/dev/null || { echo "promtool is needed; Debian's package is prometheus" >&2; exit 1; }
@@ -162,7 +162,7 @@ e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus, and kube-state-metr
 e2e-node: $(STAMP) ## Test the installation pages and init SQL Jobs on a real Kubernetes node (needs root)
 	@test "$$(id -u)" = 0 || { echo "root is needed for containers and their network" >&2; exit 1; }
 	@dpkg --status $(NODE_PACKAGES) >/dev/null 2>&1 || $(APT_INSTALL) $(NODE_PACKAGES)
-	@$(PYTEST) -m e2e $(NODE)
+	@$(PYTEST) -m e2e $(or $(TESTS),$(NODE))
 
 e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20, and accidents on a real API server
 	@$(PYTEST) --hypothesis-profile=e2e -k random_event \

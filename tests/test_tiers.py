@@ -1,7 +1,11 @@
 """Which tests pytest selects."""
 
+import re
+import subprocess
+
 import pytest
 
+from tests.support.missing import require
 from tests.support.server.process import ROOT
 from tests.support.tables import rows
 from tests.support.tiers import read_list
@@ -61,3 +65,13 @@ def test_list_of_ci_names_existing_tests(path):
         return file.exists() and (not function or f"def {function}(" in file.read_text())
 
     assert [each for each in read_list(path) if not exists(each)] == []
+
+
+@pytest.mark.parametrize(
+    "suite", ["apiserver", "chart", "druid", "manual", "node", "package", "postgres"]
+)
+def test_named_tests_replace_those_of_a_long_suite(suite):
+    require("make")
+    command = ["make", "--dry-run", f"e2e-{suite}", "TESTS=tests/chosen", "PYTEST_OPTIONS="]
+    printed = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert re.findall(r"(?<=\s)tests/\S+", printed) == ["tests/chosen"]
