@@ -69,9 +69,10 @@ def _details(action: object) -> str:
     """Return the names in an action, redacted as in the log."""
     fields = dataclasses.fields(action) if dataclasses.is_dataclass(action) else ()
     values = {each.name: getattr(action, each.name) for each in fields if each.repr}
+    given = {key: value for key, value in values.items() if value}
     details = []
-    for key, value in telemetry.redact(None, "", values).items():
+    for key, value in telemetry.redact(None, "", given).items():
         items = value if isinstance(value, list) else [value]
-        if value and all(isinstance(each, str) for each in items) and not key.endswith("uid"):
+        if all(isinstance(each, str) for each in items) and not key.endswith("uid"):
             details.append(f"{key}={','.join(items)}")
     return " ".join(details)

@@ -79,7 +79,8 @@ def test_sync_prints_response_to_stdout_and_effects_to_stderr(
     out, err = capsys.readouterr()
     assert out.startswith("children:\n")
     assert [child["kind"] for child in yaml.safe_load(out)["children"]] == ["ExternalSecret"]
-    for line in ("supplied PostgreSQLInstance shared", "role created", "credential stored"):
+    stored = "credential stored: path=postgresql/team-a/orders username=orders\n"
+    for line in ("supplied PostgreSQLInstance shared", "role created", stored):
         assert line in err
 
 
