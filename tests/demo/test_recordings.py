@@ -125,7 +125,7 @@ FAULTS = {
         '- "database orders: owner orders"',
     ),
     "Delete leaves the role": (
-        ("account/deletion.py", "not (facts.role or facts.members)", "True"),
+        ("account/deletion.py", "not (facts.role or facts.members.slots)", "True"),
         "tenant-finalize-delete",
         '+ "role orders: NOLOGIN"',
     ),
@@ -163,6 +163,14 @@ FAULTS = {
 }
 
 
+@pytest.mark.parametrize("fault", FAULTS)
+def test_fault_applies_to_the_source(fault):
+    """Most faults are replayed only for a release, long after their code may have changed."""
+    (file, *edits), *_ = FAULTS[fault]
+    source = (ROOT / "hooks" / file).read_text()
+    assert [old for old in edits[::2] if old not in source] == []
+
+
 @pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("fault", FAULTS)
@@ -173,7 +181,6 @@ def test_fault_fails_the_replay_with_a_diff(tmp_path, fault):
         (tmp_path / name).symlink_to(ROOT / name)
     source = tmp_path / "hooks" / file
     for old, new in zip(edits[::2], edits[1::2], strict=True):
-        assert old in source.read_text()
         source.write_text(source.read_text().replace(old, new))
     result = hooks_test(ROOT / CALLS / f"{fixture}.call.json", cwd=tmp_path)
     assert result.returncode == 1, result.stderr
