@@ -19,7 +19,7 @@ from tests.support.docs.pages import (
     pages,
 )
 
-_PATH = re.compile(r"(?<![\w./$:~-])([\w.-]+)((?:/[\w./-]*\w)?)")
+_PATH = re.compile(r"(?<![\w./$:~-])([\w.-]+)((?:/[\w./*-]*\w)?)")
 _TARGET = re.compile(r"\bmake ([a-z][\w-]*)")
 _COMMAND = re.compile(
     r"(?m)(?:^|^\$ |-m |&& |\| |/bin/)(hooks|kubectl hooks|metalocal) ([a-z][\w-]*)"
@@ -85,13 +85,13 @@ def test_anchors_are_unique_per_page(page: Path) -> None:
 
 
 def missing_files(piece: str) -> list[str]:
-    """Return the paths that resemble one in the repository, but do not exist."""
+    """Return the paths and patterns that resemble one in the repository, but match nothing."""
     return [
         first + rest
         for first, rest in _PATH.findall(piece)
         if get_close_matches(first, _FOLDERS if rest else _FILES, cutoff=0.85 if rest else 0.9)
         and not first.endswith(".io")  # the prefix of an annotation or a finalizer
-        and not (ROOT / (first + rest)).exists()
+        and not any(ROOT.glob(first + rest))
     ]
 
 
@@ -109,6 +109,10 @@ def test_misspelt_files_and_commands_are_detected() -> None:
     assert missing_files(" ".join([*files, "docs/start/install.md", "team-a/orders"])) == files
     typed = "hooks adpot team-a\npython -m hooks why\n$ metalocal replya calls\nkubectl hooks serve"
     assert unknown_commands(typed) == ["hooks adpot", "kubectl hooks serve", "metalocal replya"]
+
+
+def test_pattern_must_match_a_file() -> None:
+    assert missing_files("docs/start/inst*.md docs/start/*.txt") == ["docs/start/*.txt"]
 
 
 @pytest.mark.parametrize("page", pages(), ids=label)
