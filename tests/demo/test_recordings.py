@@ -181,6 +181,7 @@ def test_fault_fails_the_replay_with_a_diff(tmp_path, fault):
         (tmp_path / name).symlink_to(ROOT / name)
     source = tmp_path / "hooks" / file
     for old, new in zip(edits[::2], edits[1::2], strict=True):
+        assert old in source.read_text()
         source.write_text(source.read_text().replace(old, new))
     result = hooks_test(ROOT / CALLS / f"{fixture}.call.json", cwd=tmp_path)
     assert result.returncode == 1, result.stderr
