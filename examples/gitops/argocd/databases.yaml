@@ -50,7 +50,7 @@ spec:
   destination: {server: https://kubernetes.default.svc}
   source:
     repoURL: https://git.example.internal/database-hooks
-    targetRevision: v0.10.7  # the release of database-hooks
+    targetRevision: v0.10.8  # the release of database-hooks
     path: charts/database-hooks-crds
   syncPolicy:
     automated: {selfHeal: true}
@@ -66,7 +66,7 @@ spec:
   destination: {server: https://kubernetes.default.svc, namespace: database-hooks}
   source:
     repoURL: https://git.example.internal/database-hooks
-    targetRevision: v0.10.7  # the release of database-hooks
+    targetRevision: v0.10.8  # the release of database-hooks
     path: charts/database-hooks
     helm:
       valuesObject:
