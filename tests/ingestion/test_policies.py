@@ -307,6 +307,16 @@ def test_reverted_rules_do_not_stay_after_a_lost_response(env, before, status):
     assert env.condition() == READY
 
 
+def test_rules_are_removed_after_a_write_that_never_arrived(env):
+    finish(env, "load", {"rules": DROP})
+    env.druid.faults.append(Fault("POST", "/rules/", status=502))
+    env.edit(ingestion={"rules": FOREVER})
+    env.sync()
+    env.edit(ingestion=NEITHER)
+    env.settle()
+    assert rules_in_druid(env) == []
+
+
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:
     finish(env, "load")
     env.kubernetes.errors["list"] = Denied("Kubernetes", "forbidden")
