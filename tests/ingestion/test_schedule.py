@@ -122,6 +122,18 @@ def test_only_runs_since_the_last_submission_count(env, problem, repair):
     assert "errors" not in env.status()["supervisor"]
 
 
+def test_due_time_of_the_previous_schedule_is_no_missed_run(env):
+    env.edit(EDITED)
+    env.sync()
+    env.druid.faults.append(Fault("GET", "/status", status=503))
+    env.sync()
+    env.druid.supervisors["nightly"].next_run = format_time(env.now + timedelta(days=30))
+    env.settle()
+    env.wait(DAY + 120)
+    env.sync()
+    assert env.condition() == RUNNING
+
+
 def test_task_of_the_previous_spec_that_ends_last_does_not_count(env):
     env.edit(EDITED)
     env.settle()

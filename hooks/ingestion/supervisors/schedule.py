@@ -47,7 +47,9 @@ def with_health(facts: Facts, druid: Cluster) -> Facts:
         supervisor = replace(supervisor, healthy=False, detailed_state=LAST_RUN_FAILED)
     due = manifests.timestamp(facts.run_due_at)
     now = manifests.timestamp(supervisor.reported_at) or facts.now
-    if due is None or due < facts.running_since or _is_at_or_after(schedule.submitted_at, due):
+    # Until shortly before a run, follow Druid: the recorded time may be an earlier schedule's.
+    is_due = due is not None and facts.running_since <= due <= now + GRACE
+    if due is None or not is_due or _is_at_or_after(schedule.submitted_at, due):
         return replace(facts, supervisor=supervisor, run_due_at=schedule.next_run_at)
     facts = replace(facts, supervisor=supervisor)
     return (
