@@ -57,6 +57,7 @@ def test_recreated_object_gets_the_new_id(env):
     run(env)
     env.edit(named("us"))
     env.settle()
+    assert "with deletionPolicy Terminate" in env.message()
     env.delete()
     env.settle()
     run(env, named("us"))
