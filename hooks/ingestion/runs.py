@@ -8,7 +8,7 @@ content; see `ownership.py`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, get_args
@@ -129,9 +129,10 @@ _KEYS = {
 _REQUIRED = ("id", "attempt", "specHash", "state")
 
 
-def to_status(runs: Iterable[Run]) -> list[Manifest]:
+def to_status(runs: Sequence[Run]) -> list[Manifest]:
     """Return status.history: the newest runs, and any that may be active."""
-    wanted = [run for index, run in enumerate(runs) if index < HISTORY_LENGTH or run.is_active]
+    length = HISTORY_LENGTH + sum(run.state == "Held" for run in runs)  # a hold displaces no run
+    wanted = [run for index, run in enumerate(runs) if index < length or run.is_active]
     return [_entry(run) for run in wanted[:MAX_HISTORY_ENTRIES]]
 
 

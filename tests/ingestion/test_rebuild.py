@@ -149,6 +149,40 @@ def test_revert_of_a_failed_edit_is_held(env, is_purged, edits):
     assert len(env.runs) == 1 + edits
 
 
+@rows("edits", {"one failed edit": 1, "two failed edits": 2})
+def test_revert_can_be_accepted_although_druid_has_purged_the_task(env, edits):
+    env.start(APPEND)
+    env.succeed()
+    first = env.task()
+    env.druid.tasks.forget(first)
+    for number in range(edits):
+        env.edit(edited(APPEND, "context", "typo", value=number))
+        env.settle()
+        env.druid.tasks.fail(env.runs[-1], "No worker")
+    env.edit(APPEND)
+    env.settle()
+    env.annotate("adopt-id", first)
+    env.settle()
+    assert env.condition() == ("True", "TaskSucceeded")
+    assert env.status()["taskId"] == first
+
+
+def test_accepted_task_still_holds_the_next_revert(env):
+    env.start(APPEND)
+    env.succeed()
+    edit_and_fail(env)
+    env.edit(APPEND)
+    env.settle()
+    env.annotate("adopt-id", env.runs[0])
+    env.settle()
+    env.annotate("adopt-id", "")
+    env.druid.tasks.forget(env.runs[0])
+    edit_and_fail(env)
+    env.edit(APPEND)
+    env.settle()
+    assert env.condition() == HELD
+
+
 def test_edit_after_an_accepted_revert_gets_a_new_task(env):
     env.start(APPEND)
     env.succeed()
@@ -203,6 +237,15 @@ def test_task_that_rejected_every_row_does_not_hold_the_batch(env, is_recreated)
         env.edit(APPEND)
         env.settle()
     assert env.condition() == RUNNING
+
+
+def test_replacing_batch_that_wrote_no_rows_is_held_after_a_rebuild(env):
+    env.start(edited(BATCH, "spec", "ioConfig", "dropExisting", value=True))
+    env.druid.tasks.succeed(env.task(), processed=0, unparseable=3)
+    env.wait(60)
+    env.rebuild_cluster()
+    env.settle()
+    assert env.condition() == HELD
 
 
 def test_task_with_an_unreadable_report_holds_the_batch(env):
@@ -321,6 +364,21 @@ def test_passing_failure_delays_the_check(env, path, status, reason):
     env.settle()
     assert env.condition() == HELD
     assert env.runs == [first]
+
+
+@appending
+def test_own_id_ends_the_wait_for_a_list_that_always_times_out(env, batch):
+    text, type_ = batch
+    env.druid.faults.append(Fault("GET", "/tasks", status=504, times=99))
+    env.make(text, type_)
+    env.sync()
+    assert env.condition() == ("False", "DruidUnavailable")
+    assert env.runs == []
+    assert env.message().endswith("#batches-that-have-run-before")
+    path = ("context", "sqlQueryId") if type_ == "sql" else ("id",)
+    env.edit(edited(text, *path, value="load-1"))
+    env.settle()
+    assert env.condition() == RUNNING
 
 
 def test_unavailable_api_server_delays_the_check(env):

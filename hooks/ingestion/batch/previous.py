@@ -15,7 +15,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.clients.druid.values import Task
+from hooks.clients.druid.values import DruidUnavailable, Task
 from hooks.core.errors import Denied, EffectError, Unavailable
 from hooks.ingestion import transitions
 from hooks.ingestion.batch import rows
@@ -27,6 +27,7 @@ from hooks.shared import manifests
 
 MAX_PAYLOAD_READS = 20
 """How many tasks of the same name are compared with the spec, newest first."""
+_WAITING_PAGE = "docs/reference/druid.md#batches-that-have-run-before"
 
 
 def check(run: Run, facts: Facts, druid: Cluster) -> Run:
@@ -46,7 +47,9 @@ def check(run: Run, facts: Facts, druid: Cluster) -> Run:
         return transitions.held(run, recorded.id)
     try:
         return _search(run, facts, facts.cluster_created, druid)
-    except Unavailable:
+    except Unavailable as error:
+        if type(error) is DruidUnavailable and not error.fix:  # a long history always times out
+            error.fix = f"If only the search for an earlier run fails, see {_WAITING_PAGE}"
         raise
     except EffectError as error:
         return _unchecked(run, str(error))
@@ -90,7 +93,8 @@ def _newest_with_content(tasks: Sequence[Task], spec: Spec, druid: Cluster) -> T
     for task in tasks:
         ownership = Ownership.of(druid.payload(task.id))
         has_content = ownership is not None and spec.has_hash(ownership.hash)
-        if has_content and not _has_rejected_every_row(task, druid):
+        # A batch that replaces data can delete it without writing a row.
+        if has_content and not (spec.appends and _has_rejected_every_row(task, druid)):
             return task
     return None
 
