@@ -108,3 +108,9 @@ def test_arbitrary_text_parses_to_json_or_is_rejected(text):
     except BadYaml:
         return
     assert json.loads(json.dumps(documents, allow_nan=False)) == documents
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_encoding_that_kubectl_cannot_read_is_rejected(encoding):
+    with pytest.raises(BadYaml, match="save the file as UTF-8"):
+        kubernetes_yaml.read("a: 1\n".encode(encoding))
