@@ -41,6 +41,7 @@ case $route in
   logical) [ -n "$replicator" ] || refuse "pass --replicator, with the role that the subscriptions log in with" ;;
   *) refuse "pass --route, with standby, dump, logical or blue-green" ;;
 esac
+[ -z "${PGSERVICE:-}" ] || refuse "unset PGSERVICE, because a service overrides the host and the database"
 
 # Runs the SQL on stdin in a database. Unlike --dbname, PGDATABASE is never read as a connection string.
 query() {
