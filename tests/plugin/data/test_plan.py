@@ -606,7 +606,9 @@ def test_operators_objects_are_left_out_unless_they_are_needed(entries, options,
     result = of(*entries, **options)
     prefix = "left out, because an operator creates them: "
     notes = [each.removeprefix(prefix) for each in result.notes if each.startswith(prefix)]
-    assert "".join(notes) == ", ".join(map(str, left_out))
+    listed = ", ".join(map(str, left_out))
+    caution = "uses of an excluded object inside function bodies are not detected"
+    assert notes == ([f"{listed}; {caution}"] if left_out else [])
     assert set(result.objects).isdisjoint(left_out)
     assert result.problems == []
 
