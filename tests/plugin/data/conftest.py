@@ -12,7 +12,7 @@ from hooks.plugin.__main__ import main
 from hooks.plugin.data import pod
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, major_version
-from tests.support.docs.output import assert_shown
+from tests.support.docs.quotes import assert_quoted
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres_versions import NEWEST
 from tests.support.workspace import TROUBLESHOOTING, LocalPods
@@ -91,7 +91,7 @@ class Team:
     def assert_documented(self, title, ended):
         """Assert that a section of Troubleshooting shows the messages of a command."""
         printed = ended.stderr.replace(self.target, "staging").replace(self.source, "orders")
-        assert_shown(TROUBLESHOOTING, title, printed)
+        assert_quoted(TROUBLESHOOTING, title, printed)
 
     def rows(self, query, login=None):
         return self.env.postgres.sql(

@@ -12,7 +12,7 @@ from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script
 from hooks.plugin.kubectl import Failure
-from tests.support.docs.output import assert_shown
+from tests.support.docs.quotes import assert_quoted
 from tests.support.postgres.sqlstates import CHECK_VIOLATION, DISK_FULL, UNDEFINED_FUNCTION
 from tests.support.tables import rows
 from tests.support.workspace import TROUBLESHOOTING
@@ -536,12 +536,12 @@ def test_column_option_of_a_newer_minor_release_advises_another_image():
     advice = "\n".join(transaction.remedies(of(table), statement, error))
     assert "--image" in advice
     assert "--exclude" not in advice
-    assert_shown(TROUBLESHOOTING, "The target does not know pg_attver", advice)
+    assert_quoted(TROUBLESHOOTING, "The target does not know pg_attver", advice)
 
 
 def test_missing_setting_is_documented():
     (loss,) = of(setting("jit TO 'off'"), name="staging", role="staging").losses
-    assert_shown(TROUBLESHOOTING, "A setting of the source is missing", loss)
+    assert_quoted(TROUBLESHOOTING, "A setting of the source is missing", loss)
 
 
 def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():

@@ -7,7 +7,7 @@ import pytest
 
 from hooks.plugin.data import exports, pod_spec
 from hooks.plugin.data.account import Account
-from tests.support.docs.output import assert_shown
+from tests.support.docs.quotes import assert_quoted
 from tests.support.tables import rows
 from tests.support.workspace import TROUBLESHOOTING
 
@@ -48,7 +48,8 @@ def test_failure_is_explained(found, expected):
 
 def test_failed_pull_is_documented():
     problem = pod_spec.problem(container(waiting={"reason": "ImagePullBackOff"}))
-    assert_shown(TROUBLESHOOTING, "The Pod cannot pull its image", problem)
+    assert_quoted(TROUBLESHOOTING, "The Pod cannot pull its image", problem)
+    assert "name a mirror with --image, or add a pull secret with --overrides" in problem
 
 
 def test_autoscalers_are_asked_not_to_evict_the_pod():

@@ -71,7 +71,7 @@ def test_unreachable_server_names_the_likely_causes(team, psql, tmp_path):
 
 def test_local_file_gets_a_hint(team, psql):
     ended = psql("-- -f local.sql")
-    assert "on stdin" in ended.stderr
+    assert "on stdin, as in < local.sql" in ended.stderr
     team.assert_documented("psql does not find a file", ended)
     assert ended.returncode == 1
 

@@ -54,6 +54,9 @@ def test_applications_parameter_is_granted_only_for_the_restore(team, env):
     assert team.rows("SELECT f('app.region')") == [("eu",)]
     assert team.rows("SELECT has_parameter_privilege('app.region', 'SET')") == [(False,)]
     team.assert_documented("A function sets a parameter", failed)
+    assert (
+        "Only if app.region is the application's own parameter, and no library's" in failed.stderr
+    )
 
 
 @pytest.mark.exhaustive

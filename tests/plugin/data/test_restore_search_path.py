@@ -118,6 +118,8 @@ def test_declared_path_is_kept_if_the_archive_records_none(team, env):
     refused = team.restore()
     team.restore("--skip-unrestorable")
     assert "If it had the declared path, this line is safe to skip" in refused.stderr
+    assert "Queries could then find other objects named items" in refused.stderr
+    assert "It is only assumed that" in refused.stderr
     team.assert_documented("A role would have another search path", refused)
     assert team.rows("TABLE items") == [("current",)]
 
@@ -135,6 +137,8 @@ def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team
     team.restore(" ".join(re.findall("--exclude '[^']*'", refused.stderr)))
     assert refused.returncode == 1
     team.assert_documented("An overload empties the search path", refused)
+    assert "views, policies, triggers and stored values can change" in refused.stderr
+    assert "and create the excluded objects afterwards" in refused.stderr
     env.as_owner(procedure)
     assert team.rows("TABLE joined") == [("X",)]
 

@@ -4,7 +4,9 @@ A problem has a section with `output` blocks, or a table row with its title and 
 message. A block that ends with " ..." has only the beginning of the message.
 """
 
-from tests.support.docs.output import assert_shown, own_blocks
+import re
+
+from tests.support.docs.output import assert_shown, matches, own_blocks
 from tests.support.docs.pages import headings, rows, text
 
 _CUT = " ...\n"
@@ -18,7 +20,9 @@ def assert_quoted(page, title, message, index=0):
         return
     outputs = [block.text for block in own_blocks(page, title) if block.language == "output"]
     if outputs[index].endswith(_CUT):
-        beginning = " ".join(outputs[index].removesuffix(_CUT).split())
-        assert message.startswith(beginning), f"{title!r} does not quote: {message}"
+        shown = outputs[index].removesuffix(_CUT)
+        beginnings = (message[: word.end()] for word in re.finditer(r"\S+", message))
+        is_quoted = any(matches(shown, beginning) for beginning in beginnings)
+        assert is_quoted, f"{title!r} does not quote: {message}"
     else:
         assert_shown(page, title, message, index)
