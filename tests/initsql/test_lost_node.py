@@ -8,8 +8,8 @@ from hooks.core.conditions import format_time
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.status import STATE
 from tests.support.builders import NOW, merged
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS
+from tests.support.docs.quotes import assert_quoted
 from tests.support.initsql.builders import (
     cluster,
     config_map,
@@ -42,7 +42,8 @@ def kinds(response):
 )
 def test_stuck_pod_is_reported(its_pod):
     response = sync(cluster(), *OBSERVED, terminating(its_pod, seconds=60))
-    assert_shown(PAGE, "The Job's node is lost", response.annotations[STATE])
+    assert_quoted(PAGE, "The Job's node is lost", response.annotations[STATE])
+    assert "Mark it as applied, or remove the Pod" in response.annotations[STATE]
 
 
 @pytest.mark.parametrize("status", [{}, {"databaseInitSQL": "seed"}], ids=["unmarked", "marked"])

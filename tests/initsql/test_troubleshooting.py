@@ -12,8 +12,8 @@ from hooks.initsql.status import STATE
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
 from tests.support.builders import NOW
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, rows, section, sql_blocks
+from tests.support.docs.quotes import assert_quoted
 from tests.support.initsql.builders import (
     cluster,
     config_map,
@@ -62,26 +62,36 @@ def rows_for(state):
 @pytest.mark.postgresql(since=15)
 def test_failed_statement(server):
     state = run_and_sync(server, MISSING_EXTENSION)
-    assert_shown(PAGE, FAILED_STATEMENT, state)
+    assert_quoted(PAGE, FAILED_STATEMENT, state)
 
 
 @pytest.mark.parametrize(
-    "script",
+    ("script", "cause"),
     [
-        pytest.param(MISSING_EXTENSION, marks=pytest.mark.postgresql(since=15)),
-        "TABLE country;",
-        "GRANT USAGE ON SCHEMA public TO shop;",
-        "SELECT uuid_generate_v4();",
-        "DO $$BEGIN CREATE DATABASE shop; END$$;",
-        pytest.param(STALE_TEMPLATE, marks=pytest.mark.postgresql(since=15), id="stale template"),
+        pytest.param(
+            MISSING_EXTENSION,
+            "an extension that the server's image lacks",
+            marks=pytest.mark.postgresql(since=15),
+        ),
+        ("TABLE country;", "a table in another schema or database"),
+        ("GRANT USAGE ON SCHEMA public TO shop;", "a role or type that has not been created"),
+        ("SELECT uuid_generate_v4();", "an extension that has not been created in this database"),
+        (
+            "DO $$BEGIN CREATE DATABASE shop; END$$;",
+            "a statement that cannot run in a transaction or DO block",
+        ),
+        pytest.param(
+            STALE_TEMPLATE,
+            "a collation version mismatch of the template",
+            marks=pytest.mark.postgresql(since=15),
+            id="stale template",
+        ),
     ],
 )
-def test_common_error_has_a_row_with_its_possible_cause(server, script):
+def test_common_error_has_a_possible_cause_and_a_row(server, script, cause):
     state = run_and_sync(server, script)
-    hint = state.lower().partition("a possible cause is ")[2]
-    causes = [cause.lower() for _errors, cause, _fix in rows_for(state)]
-    assert causes
-    assert [cause for cause in causes if cause not in hint] == []
+    assert cause in state.partition("A possible cause is ")[2]
+    assert rows_for(state)
 
 
 @pytest.mark.parametrize(
@@ -100,7 +110,7 @@ def test_dump_of_a_newer_version_is_applied_without_the_setting(server, authorit
     dump = subprocess.check_output(command, env=environment(server), text=True)
     with trusting_server(authority, tmp_path, programs(f"postgresql={RELEASES[16]}")) as older:
         state = run_and_sync(older, dump)
-        (fix,) = (fix for _errors, cause, fix in rows_for(state) if "setting" in cause)
+        (fix,) = (fix for _errors, fix in rows_for(state) if "`SET`" in fix)
         (line,) = re.findall(r"`(SET .*?)`", fix)
         outcome = run_script(older, dump.replace(line, ""))
     assert "a setting that this PostgreSQL version lacks" in state
@@ -111,7 +121,7 @@ def test_dump_of_a_newer_version_is_applied_without_the_setting(server, authorit
 def test_template_can_be_copied_after_its_collation_version_is_refreshed(server):
     create, copy = STALE_TEMPLATE.replace("stale", "outdated").strip().splitlines()
     state = run_and_sync(server, create + copy)
-    (fix,) = (fix for _errors, cause, fix in rows_for(state) if "collation" in cause)
+    (fix,) = (fix for _errors, fix in rows_for(state) if "collation" in fix)
     reindex, refresh = re.findall(
         r"`((?:REINDEX|ALTER) .*?)`", fix.replace("template1", "outdated")
     )
@@ -134,7 +144,7 @@ def test_error_of_an_external_routine_has_no_suffix(server):
 
 def test_connect_in_a_dump(server):
     state = run_and_sync(server, "\\restrict k\n\\c postgres\nSELECT 1;\n\\unrestrict k\n")
-    assert_shown(PAGE, "A dump does not allow a meta-command", state)
+    assert_quoted(PAGE, "A dump does not allow a meta-command", state)
 
 
 def test_connect_above_a_dump_is_applied(server):
@@ -151,7 +161,7 @@ def test_missing_file_has_a_possible_cause(server):
 def test_error_text_is_in_the_server_log(server):
     run_script(server, MISSING_EXTENSION)
     *_, line = (line for line in server.log_text().splitlines() if "ERROR:" in line)
-    assert_shown(PAGE, "Find the error text", line[line.index("ERROR:") :])
+    assert_quoted(PAGE, "Find the error text", line[line.index("ERROR:") :])
 
 
 @pytest.mark.exhaustive
@@ -166,35 +176,35 @@ def test_query_names_the_file_of_the_logging_collector(authority, tmp_path):
 def test_missing_config_map():
     api = SimulatedApi(cluster())
     response = sync(cluster(), pod(), api=api)
-    assert_shown(PAGE, "The script's ConfigMap is missing", response.annotations[STATE])
+    assert_quoted(PAGE, "The script's ConfigMap is missing", response.annotations[STATE])
 
 
 def test_image_that_cannot_be_pulled():
     observed = (cluster(), pod(), config_map())
     job, *_ = created_children(sync(*observed))
     response = sync(*observed, job, job_pod(job, "waiting", reason="ErrImagePull"))
-    assert_shown(PAGE, "The Job's image cannot be pulled", response.annotations[STATE])
+    assert_quoted(PAGE, "The Job's image cannot be pulled", response.annotations[STATE])
 
 
 def test_record_of_another_config_map():
     response = sync(cluster(status={"databaseInitSQL": "older"}), pod(), config_map())
-    assert_shown(PAGE, "The record names another ConfigMap", response.annotations[STATE])
+    assert_quoted(PAGE, "The record names another ConfigMap", response.annotations[STATE])
 
 
 def test_spec_field_is_left_to_pgo():
     parent = managed(spec=cluster()["spec"], metadata={"annotations": {FROM: None}})
     response = sync(parent, pod(), config_map())
-    assert_shown(PAGE, "PGO runs the script instead", response.annotations[STATE])
+    assert_quoted(PAGE, "PGO runs the script instead", response.annotations[STATE])
 
 
 def test_missing_label():
     diagnosis = diagnose(cluster(), services().kubernetes, NOW)
-    assert_shown(PAGE, "A PostgresCluster has no state", diagnosis.ready.message)
+    assert_quoted(PAGE, "A PostgresCluster has no state", diagnosis.ready.message)
 
 
 def test_job_without_a_pod():
     response = sync(cluster(), pod(), config_map())
-    assert_shown(PAGE, "The Job gets no Pod", response.annotations[STATE])
+    assert_quoted(PAGE, "The Job gets no Pod", response.annotations[STATE])
 
 
 def test_pod_without_a_node():
@@ -208,4 +218,4 @@ def test_pod_without_a_node():
     }
     pending = job_pod(job, "waiting") | {"status": {"conditions": [unscheduled]}}
     response = sync(*observed, job, pending)
-    assert_shown(PAGE, "The Job's Pod cannot be scheduled", response.annotations[STATE])
+    assert_quoted(PAGE, "The Job's Pod cannot be scheduled", response.annotations[STATE])

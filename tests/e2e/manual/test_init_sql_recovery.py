@@ -12,9 +12,9 @@ from tests.e2e.apiserver.init_sql_controllers import running_init_sql
 from tests.e2e.apiserver.init_sql_objects import LABEL, TEAM, postgres_cluster
 from tests.support.builders import merged
 from tests.support.cluster import control_plane
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands
 from tests.support.docs.procedure import steps
+from tests.support.docs.quotes import assert_quoted
 from tests.support.server.process import until
 
 TROUBLESHOOTING = DOCS / "operate" / "troubleshooting-init-sql.md"
@@ -149,7 +149,7 @@ def test_stuck_job_is_retried_only_once_its_pod_is_removed(env, stuck_pods):
     remove_pod(env, "retried")
     retry = env.attempt("retried", other_than=stuck_pods["retried"])
 
-    assert_shown(TROUBLESHOOTING, LOST_NODE, state)
+    assert_quoted(TROUBLESHOOTING, LOST_NODE, state)
     assert [condition["type"] for condition in job["status"]["conditions"]] == ["FailureTarget"]
     assert retry["metadata"]["labels"]["batch.kubernetes.io/job-name"].endswith("-2")
 
