@@ -41,6 +41,7 @@ def test_removed_extension_is_reported(env):
     env.edit(extensions=[])
     env.settle()
     assert_documented(env, "A removed extension is still installed", env.ready())
+    assert "Nothing was dropped" in env.ready()["message"]
 
 
 def test_unknown_locale_is_reported(env):
@@ -84,6 +85,14 @@ def test_annotation_causes_a_warning(env, title):
     env.cluster.replace(merged(tenant, {"metadata": {"annotations": ANNOTATIONS[title]}}))
     env.settle()
     assert_documented(env, title, manifests.condition(env.tenant(), "Warning"))
+
+
+def test_warning_about_a_deployment_tool_names_the_loss(env):
+    tenant = env.create_ready_tenant()
+    env.cluster.replace(merged(tenant, {"metadata": {"annotations": {"helm.sh/hook": "test"}}}))
+    env.settle()
+    warning = manifests.condition(env.tenant(), "Warning")
+    assert "A recreated object does not get its database or role back" in warning["message"]
 
 
 ROLE_CHANGES = {

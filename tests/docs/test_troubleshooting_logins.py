@@ -70,6 +70,7 @@ def test_too_many_logins(env):
     env.settle_login()
     login = env.login_manifest()
     assert_quoted(PAGE, "The Tenant has too many logins", reported(env, login))
+    assert reported(env, login).endswith("raise database.ddupan.top/max-logins")
 
 
 @pytest.mark.usefixtures("account")

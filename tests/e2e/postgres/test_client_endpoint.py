@@ -21,8 +21,8 @@ from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, fenced, section
+from tests.support.docs.quotes import assert_quoted
 from tests.support.postgres.pooler_recipe import PAGE, Pooler, pooled_environment
 from tests.support.server.process import until
 
@@ -142,7 +142,7 @@ def test_troubleshooting_shows_a_rejected_login(env, pooler):
     point_to(env, pooler.address)
     message = f"{env.reason()}: {env.ready()['message']}"
     page = DOCS / "operate" / "troubleshooting-logins.md"
-    assert_shown(page, "The pooler rejects the login", message)
+    assert_quoted(page, "The pooler rejects the login", message)
 
 
 def test_untrusted_pooler_does_not_replace_secret(env, tmp_path):
