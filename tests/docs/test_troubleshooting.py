@@ -15,6 +15,7 @@ from tests.support.accounts.adoption import recreate_instance
 from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.troubleshooting import assert_status_shown, status_of
+from tests.support.docs.manual import Manual
 from tests.support.docs.pages import TROUBLESHOOTING, section
 from tests.support.tables import rows
 
@@ -62,6 +63,21 @@ def test_change_to_a_ready_tenant_is_reported_as_shown(env, cause, title, index)
     cause(env)
     env.settle()
     assert_status_shown(title, env.status(), index)
+
+
+@pytest.mark.exhaustive
+def test_advised_command_refills_a_deleted_password(env):
+    env.create_ready_tenant()
+    delete_password(env)
+    env.settle()
+    safest, _, command = env.ready()["message"].partition(", run ")
+
+    Manual(env, env.directory).follow(command)
+    env.settle()
+
+    assert "If you can, restore it in OpenBao" in safest
+    assert command.endswith("--apply refill")
+    assert env.status().reason == "Ready"
 
 
 def give_role_to_another_tenant(env):

@@ -260,6 +260,7 @@ def test_dns_resolved_server_needs_no_ip_address_in_certificate(
         reason, message = env.status()
         shown = reason, message.replace("127.0.0.1", "192.0.2.10")
         assert_status_shown("The controller rejects the server's certificate", shown, 1)
+        assert 'hostaddr to "0.0.0.0", so that only host is verified' in message
         env.edit(hostaddr="::")
         env.call()
         assert env.status() == READY

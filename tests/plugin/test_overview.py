@@ -7,6 +7,7 @@ import pytest
 from hooks.initsql import gates, spec, status
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import TROUBLESHOOTING
+from tests.support.docs.quotes import assert_quoted
 from tests.support.simulated_kubectl import DEPLOYMENT, installed, with_variable
 
 DOWN = "InstanceNotReady", "PostgreSQLInstance shared is not Ready: see its status"
@@ -122,7 +123,7 @@ def test_pending_sync_request_keeps_the_warning_and_names_the_vault(kubectl):
     requested = {"annotations": {"sync-requested-at": "1"}}
     add(kubectl, "Tenant/a/orders", warning="the token has expired", metadata=requested)
     note, line, _ = kubectl.plugin("why -n a").stdout
-    assert_shown(TROUBLESHOOTING, "A sync request stays pending", note)
+    assert_quoted(TROUBLESHOOTING, "A sync request stays pending", note)
     assert line.endswith("the token has expired")
 
 

@@ -15,8 +15,8 @@ from metalocal.http_server import HttpServer, Response
 from tests.support.accounts.controller import BASE, LOGINS
 from tests.support.accounts.withdrawal import using
 from tests.support.builders import facts
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import TROUBLESHOOTING
+from tests.support.docs.quotes import assert_quoted
 from tests.support.openbao import fault_proxy
 from tests.support.tables import rows
 
@@ -82,7 +82,7 @@ def test_ready_objects_warn_while_the_ingress_has_no_route(env, without_route):
     for response in (of_tenant, of_login):
         assert response.ready["status"] == "True"
         warning = f"Warning: {message(response, 'Warning')}"
-        assert_shown(TROUBLESHOOTING, "The response is not from OpenBao", warning)
+        assert_quoted(TROUBLESHOOTING, "The response is not from OpenBao", warning)
 
 
 def test_ready_tenant_has_no_warning_while_a_gateway_has_no_backend(env):

@@ -51,6 +51,9 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
         assert opened > 10
         response = env.sync_instance()
         assert_status_shown("The server is full", status_of(response))
+        top_tenant = f"Tenant team-a/{env.name} (role '{env.name}') has the most connections"
+        assert top_tenant in response.ready["message"]
+        assert "connection-limit, then terminate its sessions" in response.ready["message"]
         env.settle()
         assert_status_shown("InstanceNotReady", env.status())
 
