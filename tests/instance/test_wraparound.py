@@ -73,7 +73,7 @@ def test_cause_is_named_and_work_continues_after_vacuum(openbao, authority, tmp_
 
         account.annotate(rotate_now="leak")
         assert PROBLEM in env.status().message
-        assert env.credential().version > stored.version
+        assert env.credential().version == stored.version  # the roles are locked out first
         assert account.credentials() == leaked
         assert account.works(leaked)
 
