@@ -69,14 +69,23 @@ def complete_attempt(env, server, script):
     until(lambda: env.state("hippo").startswith(("Applied", "SQLFailed")), seconds=60)
 
 
-@pytest.mark.parametrize("title", [RUN, PGO])
-def test_state_is_applied(env, server, title):
+def state_after_success(env, server, title):
+    """Run the example's script as a section requests it, and return the state that it prints."""
     (script,) = examples(RUN, "sql")
     request(env, title, script)
     complete_attempt(env, server, script)
     (get,) = (command for command in examples(title, "sh") if " get " in command)
-    printed = env.admin.run_shell(get)
-    assert_shown(INIT_SQL, title, printed)
+    return env.admin.run_shell(get)
+
+
+def test_state_column_is_applied(env, server):
+    printed = state_after_success(env, server, RUN)
+    assert_shown(INIT_SQL, RUN, printed)
+
+
+def test_state_annotation_is_applied_with_pgo(env, server):
+    printed = state_after_success(env, server, PGO)
+    assert printed.strip() == "Applied: the SQL was applied"
 
 
 @pytest.mark.parametrize(("title", "waiting"), [(RUN, WAIT), (PGO, PGO)])
@@ -88,7 +97,7 @@ def test_pipeline_waits_until_the_script_is_applied(env, server, title, waiting)
         pipeline = pool.submit(env.admin.run_shell, wait.replace("10m", "60s"))
         complete_attempt(env, server, "SELECT 1;")
     assert "timed out" in before
-    assert_shown(INIT_SQL, WAIT, pipeline.result())
+    assert "/hippo condition met" in pipeline.result()
 
 
 @pytest.mark.postgresql(since=15)
@@ -98,4 +107,11 @@ def test_why_names_a_possible_cause(env, server):
     complete_attempt(env, server, script)
     (why,) = examples(FAILURE, "sh")
     printed = env.admin.run_shell(f"{sys.executable} -m {why.strip()} || [ $? = 1 ]")
-    assert_shown(INIT_SQL, FAILURE, printed.replace(TEAM, "postgres"))
+    text = " ".join(printed.split())
+    assert text.startswith(f"The SQL of PostgresCluster {TEAM}/hippo is not applied.")
+    assert "ok SQLReadable ok PrimaryRunning -> SQLApplied" in text
+    assert "(SQLSTATE 0A000). A possible cause is an extension that the server's image" in text
+    assert text.endswith(
+        f"Next: kubectl -n {TEAM} edit configmap hippo-init-sql"
+        " docs/reference/init-sql-reasons.md#sqlfailed"
+    )

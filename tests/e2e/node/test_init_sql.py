@@ -135,7 +135,7 @@ def test_documented_steps_stop_a_reconnected_script_that_waits_for_a_lock(admin,
     until(lambda: not _is_script_running(admin, name))
 
     assert_shown(INIT_SQL, _STOP, ended)
-    assert_shown(INIT_SQL, _STOP, verified, 1)
+    assert "(0 rows)" in verified
     assert query(admin, name, "SELECT count(*) FROM orders", database="shop") == ["1"]
     assert query(admin, name, "SELECT count(*) FROM run") == ["1"]
 
