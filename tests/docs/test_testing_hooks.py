@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from hooks.shared import manifests
 from hooks_demo import launchers
 from metalocal.processes import free_port
 from tests.support.docs.output import assert_shown
@@ -76,11 +77,16 @@ def test_exported_object_reproduces_reason_locally(home: Path) -> None:
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("title", ["Run a hook", "Follow an object until it is Ready"])
-def test_local_sync_shows_its_effects_and_response(home, title):
+@pytest.mark.parametrize(
+    ("title", "reason"),
+    [("Run a hook", "Reconciling"), ("Follow an object until it is Ready", "TaskSucceeded")],
+)
+def test_local_sync_shows_its_effects_and_response(home, title, reason):
     result = run_shell(home, *commands(title, PAGE))
     assert result.returncode == 0, result
     assert_shown(PAGE, title, result.stderr + result.stdout)
+    response = yaml.safe_load(result.stdout)
+    assert manifests.condition(response, "Ready")["reason"] == reason
 
 
 @pytest.mark.exhaustive
@@ -96,18 +102,20 @@ def at_time_of_manual(printed):
 
 @pytest.mark.exhaustive
 def test_fixture_passes_then_differs_then_is_updated(home):
-    record, replay, replay_edited, update = commands("Add a fixture", PAGE)
+    record, replay, update = commands("Add a fixture", PAGE)
     run_shell(home, record).check_returncode()
     passed = run_shell(home, replay)
     assert passed.returncode == 0, passed
-    assert_shown(PAGE, "Add a fixture", at_time_of_manual(passed.stdout))
+    assert "calls/rhino.call.json: ok" in passed.stdout
+    assert "1 calls, 0 different" in passed.stdout
 
     fixture = home / "calls" / "rhino.call.json"
     recorded = fixture.read_text()
     fixture.write_text(recorded.replace('"resyncAfterSeconds": 60', '"resyncAfterSeconds": 30'))
-    failed = run_shell(home, replay_edited)
+    failed = run_shell(home, replay)
     assert failed.returncode == 1, failed
     assert_shown(PAGE, "Read a failing fixture's diff", at_time_of_manual(failed.stdout))
+    assert "1 calls, 1 different" in failed.stdout
 
     run_shell(home, update).check_returncode()
     assert fixture.read_text() == recorded
@@ -115,11 +123,10 @@ def test_fixture_passes_then_differs_then_is_updated(home):
 
 @pytest.mark.exhaustive
 def test_documented_manifest_check_finds_no_problems(home: Path) -> None:
-    title = "Before an object goes to a cluster"
-    check, sync = commands(title, PAGE)
+    check, sync = commands("Before an object goes to a cluster", PAGE)
     result = run_shell(home, check)
     assert result.returncode == 0, result
-    assert_shown(PAGE, title, result.stderr + result.stdout)
+    assert "checked: 5, problems: 0" in result.stdout
     run_shell(home, sync).check_returncode()
 
 
