@@ -27,7 +27,6 @@ _KIND = {"apiVersion": "database.ddupan.top/v1alpha1", "resource": "postgresqlte
 _TENANT = ("pgtenant", "orders", "-n", "team-a")
 _CALLERS = 4
 _RESTART = "Find the Pods to restart"
-_POD_STATES = "The Pods of a workload"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -95,8 +94,11 @@ def test_why_quotes_the_kubelet_for_a_missing_key(hooks: Deployed) -> None:
         until(lambda: "CreateContainerConfigError" in json.dumps(admin.get(*pods)), seconds=120)
         (pod,) = admin.get(*pods)["items"]
         printed = admin.kubectl("hooks", "why", "deploy/api", "-n", "team-a")
-    printed = printed.replace(manifests.name(pod), "api-6d5f7c9b84-x2x7q")
-    assert_shown(page_with_heading(_POD_STATES), _POD_STATES, printed)
+    assert " ".join(printed.split()).startswith(
+        f"Pods: 0 of 1 ready pod/{manifests.name(pod)}: container app is waiting"
+        " (CreateContainerConfigError)"
+        " | couldn't find key DB_PASSWORD in Secret team-a/shared-orders-postgresql"
+    )
 
 
 def test_status_is_ready_for_current_generation(hooks: Deployed) -> None:
