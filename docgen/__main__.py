@@ -5,6 +5,7 @@ import sys
 
 from docgen import ROOT
 from docgen.admission import policy_files
+from docgen.commands import metalocal_readme
 from docgen.copies import copies
 from docgen.markdown import page
 from docgen.pages import PAGES
@@ -18,7 +19,8 @@ def main() -> None:
     is_check = parser.parse_args().check
     reference = ROOT / "docs" / "reference"
     pages = {reference / f"{name}.md": page(paragraphs()) for name, paragraphs in PAGES.items()}
-    for path, text in (pages | copies() | trial_files() | policy_files()).items():
+    files = pages | metalocal_readme() | copies() | trial_files() | policy_files()
+    for path, text in files.items():
         if not is_check:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")

@@ -77,6 +77,15 @@ def test_kubectl_explain_describes_every_documented_field(
         assert description.strip(), field
 
 
+def test_kubectl_explain_lists_the_fields_that_the_reference_omits(installation):
+    of_status = section(DOCS / "reference" / "api.md", "DruidIngestion status")
+    paths = re.findall(r"`kubectl explain (\S+)`", of_status)
+    assert paths
+    for path in paths:
+        output = installation.administrator.kubectl("explain", path)
+        assert "FIELDS:" in output, path
+
+
 @pytest.mark.parametrize("component", ["without-postgresql", "init-sql"])
 def test_component_passes_server_dry_run(installation: Installation, component: str) -> None:
     """Applied on top of the overlay, as a server-side dry run of an upgrade."""
