@@ -16,6 +16,8 @@ from tests.support.accounts.withdrawal import (
     assert_locked_out,
     hanging,
     read_only,
+    replace_recorded_oid,
+    run_advice,
     sealed,
 )
 from tests.support.docs.output import assert_shown
@@ -85,6 +87,22 @@ def test_lost_entry_locks_out_until_an_adoption_replaces_it(env, account, leaver
     assert code == 0, output
     assert account.works(current)
     assert_locked_out(leaver)
+
+
+def test_lock_out_is_not_reported_while_an_unverified_slot_is_open(env, leaver):
+    account = Account(env)
+    used = account.rotate_twice()
+    leaver.keep(used, env.name)
+    replace_recorded_oid(env, used.name)
+    account.annotate(rotate_now="leak")
+    message = account.condition().message
+    assert leaver.passwords() == [used.name]
+    assert LOCKED_OUT not in message
+
+    run_advice(env, message)
+    account.reconcile()
+    assert_locked_out(leaver)
+    assert account.condition().message.startswith(LOCKED_OUT)
 
 
 def test_outage_alone_locks_nobody_out(env, account, leaver):
