@@ -17,6 +17,7 @@ from tests.support.accounts.withdrawal import (
     hanging,
     read_only,
     replace_recorded_oid,
+    retain,
     run_advice,
     sealed,
 )
@@ -226,5 +227,21 @@ def test_narrowing_waits_for_a_locked_out_owner_and_rotate_now_stops_it(env, nar
     assert_locked_out(leaver)
 
     Account(env).reconcile()
+    narrowed.reconcile()
+    assert allowed(env, READ, WRITE) == [READ]
+
+
+def test_narrowing_advises_an_adoption_if_the_locked_out_owner_was_retained(env, narrowed):
+    env.annotate(rotate_now="leak")
+    with sealed(env):
+        env.sync()
+        retain(env)
+    narrowed.reconcile()
+    assert "adopt its database" in env.status_of("reader").message
+
+    env.make_tenant()
+    env.settle()
+    adopt(env, "--apply", "retained")
+    env.settle()
     narrowed.reconcile()
     assert allowed(env, READ, WRITE) == [READ]
