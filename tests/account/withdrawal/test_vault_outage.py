@@ -126,6 +126,15 @@ def test_sessions_of_a_closed_role_are_ended_and_its_lock_stays(env, account, le
     assert_locked_out(leaver)
 
 
+def test_lock_that_is_set_while_the_password_is_pending_stays(env, account):
+    env.annotate(rotate_now="leak")
+    with sealed(env):
+        env.sync()
+        env.as_superuser("ALTER ROLE {me} NOLOGIN VALID UNTIL '2100-01-01'")
+    account.reconcile()
+    assert not account.attribute("rolcanlogin")
+
+
 @pytest.mark.parametrize("value", [None, "earlier"], ids=["removed", "reverted"])
 def test_revocation_completes_without_its_annotation(env, leaver, value):
     account = Account(env)
