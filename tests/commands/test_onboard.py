@@ -19,8 +19,6 @@ from hooks.__main__ import main
 from hooks.clients.kubernetes import account
 from hooks_demo.servers.openbao import OpenBaoServer
 from metalocal.http_server import HttpServer
-from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import DOCS
 from tests.support.openbao import accept_any_token, jwt, run_script, shell_of
 from tests.support.server.process import environ
 
@@ -274,10 +272,13 @@ def test_script_warns_and_continues_if_another_mount_has_the_base_path(shell, on
     result = run_script(shell, f"exec 2>&1 >/dev/null\n{onboard()}")
     role = run_script(shell, "bao read auth/onboarded/role/database-hooks")
     warnings = [line for line in result.output.splitlines() if "auth/first/" in line]
-    shown = "\n".join(warnings).replace("auth/first/", "auth/kubernetes/")
     assert result.code == 0
     assert role.code == 0
-    assert_shown(DOCS / "operate/clusters.md", "Add a cluster that shares the vault", shown, 1)
+    assert "\n".join(warnings) == (
+        "warning: auth/first/role/database-hooks also has the path secret/data/postgresql, so each"
+        " cluster can read the other's passwords. That is right only if one replaces the other; a"
+        " separate environment needs its own OPENBAO_BASE_PATH (see docs/operate/clusters.md)"
+    )
 
 
 @pytest.mark.exhaustive

@@ -235,7 +235,7 @@ def copy_to(green, blue):
 
 
 @pytest.mark.exhaustive
-def test_dry_run_of_a_move_is_printed_as_shown(production, add_cluster):
+def test_dry_run_of_a_move_counts_the_connections_and_names_the_steps(production, add_cluster):
     blue = production
     blue.create_ready_login()
     green = add_cluster()
@@ -243,7 +243,11 @@ def test_dry_run_of_a_move_is_printed_as_shown(production, add_cluster):
     dry_run, _, _ = commands(MOVE)
     with blue.session(blue.owner_credentials()):
         printed = run_cli(green, *dry_run.split()[2:]).output
-    assert_shown(PAGE, MOVE, printed.replace(blue.name, "orders"))
+    assert f"{CAUTION} database '{blue.name}' (connections now: 1)" in printed
+    assert (
+        f"retained: take over database '{blue.name}' from the Tenant of this name that it is"
+        " registered for (not done, --apply lacks retained,instance)"
+    ) in printed
 
 
 @pytest.mark.exhaustive

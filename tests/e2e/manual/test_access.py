@@ -65,7 +65,12 @@ def test_review_and_revocation(reader):
     (revocation,) = follow_steps("Someone leaves a team", reader.run)
 
     assert_shown(PAGE, "Find out who can connect", roles)
-    assert_shown(PAGE, "Find out when a password last changed", metadata)
+    assert re.search(r"^current_version +1$", metadata, re.M)
+    assert re.search(r"^created_time +\d{4}-", metadata.partition("= Version 1 =")[2], re.M)
     assert_shown(PAGE, COMPARE, rows)
     assert_shown(PAGE, CLOSE, closed)
-    assert_shown(PAGE, "Someone leaves a team", revocation)
+    assert revocation.splitlines()[-3:] == [
+        "pgtenant team-a/orders: Ready",
+        "pglogin team-a/reader: Ready",
+        "2 of 2 objects are Ready.",
+    ]

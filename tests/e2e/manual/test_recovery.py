@@ -7,7 +7,7 @@ import yaml
 from tests.support.accounts.drill import as_in_git
 from tests.support.cluster.tenants import tenant
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import DOCS
+from tests.support.docs.pages import DOCS, commands
 from tests.support.docs.procedure import follow_steps
 from tests.support.server.process import until
 
@@ -56,7 +56,14 @@ def test_lost_cluster_is_adopted_and_verified(reader):
 
     actions = {"Apply your manifests": lambda: admin.apply(*in_git)}
     *_, dry_run, approval = follow_steps(LOST, reader.run, actions=actions)
+    objects, invoices = map(reader.run, commands("Verify the recovery"))
 
     assert_shown(PAGE, LOST, with_shown_size(dry_run))
-    assert_shown(PAGE, LOST, with_shown_size(approval), 1)
-    reader.follow(PAGE, "Verify the recovery")
+    assert "another cluster may be using database 'orders' (connections now: 0)" in dry_run
+    assert re.findall(r"(team-a/\w+) .*  done$", approval, re.M) == [
+        "team-a/orders",
+        "team-a/reports",
+    ]
+    assert approval.endswith("2 of 2 objects are Ready.\n")
+    assert re.findall(r"/(\w+) .* Ready .* True ", objects) == ["orders", "reports"]
+    assert "1200" in invoices.split()

@@ -1,12 +1,14 @@
 """The output that the README, the installation page, and the pages on adoption and import show."""
 
 import json
+import re
 
 import pytest
 
 from tests.support.cluster.installation import ADMIN_SECRET, NAMESPACE
-from tests.support.docs.output import own_blocks
+from tests.support.docs.output import assert_shown, own_blocks
 from tests.support.docs.pages import DOCS, INSTALL, ROOT
+from tests.support.docs.procedure import follow_steps
 
 README = ROOT / "README.md"
 ADOPTION = DOCS / "operate" / "adoption.md"
@@ -88,14 +90,29 @@ def test_adoption_after_instance_was_recreated(reader, admin, installation, orde
     admin.apply(*installation.sample("postgresqlinstance-minimal"))
     reader.apply(orders)
     await_conflict(admin)
-    reader.follow(ADOPTION, "Adopt all Tenants of an Instance")
+
+    dry_run, approval = follow_steps("Adopt all Tenants of an Instance", reader.run)
+
+    assert re.search(r"team-a/orders +orders +\S+MiB +retained,instance +not done", dry_run)
+    assert dry_run.endswith("kubectl hooks adopt pginstance/shared --apply retained,instance\n")
+    assert "pgtenant team-a/orders: Ready" in approval
 
 
 @pytest.mark.usefixtures("orders", "billing")
 def test_import_of_a_listed_database(reader, admin):
     admin.kubectl("hooks", "sync", *ORDERS)  # a sync in progress would count as a connection
     reader.follow(IMPORT, "List the databases")
-    reader.follow(IMPORT, "Import a database")
+    manifest, *_ = own_blocks(IMPORT, "Import a database")
+    reader.apply(manifest.text)
+
+    dry_run, approval = follow_steps("Import a database", reader.run)
+
+    assert dry_run == (
+        "hooks: team-a/billing: the roles of other Tenants lose access through PUBLIC: 'orders'\n"
+        "team-a/billing: imported: manage the existing database 'billing' and role 'billing'"
+        " (not done, --apply lacks imported)\n"
+    )
+    assert_shown(IMPORT, "Import a database", approval)
 
 
 @pytest.mark.usefixtures("mistyped_password")

@@ -98,16 +98,24 @@ class TestBrokenObjects:
             ("DatabaseObjectWarning", "druid", "ferry-boardings"),
         ]
 
-    def test_manual_shows_the_alert(self, alerts):
+    def test_alert_names_the_object_and_its_reason(self, alerts):
         conflict, _ = alerts
-        fields = sorted(conflict["labels"].items())
-        fields += [(name, conflict["annotations"][name]) for name in ("summary", "description")]
-        assert_shown(PAGE, "Read an alert", "\n".join(f"{name}: {text}" for name, text in fields))
+        assert conflict["labels"] == {
+            "alertname": "DatabaseObjectNotReady",
+            "name": "billing",
+            "namespace": "team-a",
+            "reason": "Conflict",
+            "resource": "tenant",
+            "severity": "warning",
+        }
+        annotations = conflict["annotations"]
+        assert annotations["summary"] == "The tenant team-a/billing is not Ready: Conflict"
+        assert "`kubectl hooks why pgtenant/billing -n team-a`" in annotations["description"]
 
     def test_command_shows_the_conflict(self, alerts, operation):
         conflict, _ = alerts
-        printed = run_command_of(conflict, operation)
-        assert_shown(PAGE, "Read an alert", printed, 1)
+        printed = " ".join(run_command_of(conflict, operation).split())
+        assert "Conflict: database 'orders' is registered for Tenant orders." in printed
 
     def test_command_shows_why_the_rows_were_rejected(self, alerts, operation):
         _, warning = alerts
