@@ -57,10 +57,18 @@ def test_examples_match_crd_schemas(page: Path) -> None:
 
 def test_example_files_match_crd_schemas() -> None:
     names = ("instance.yaml", "orders.yaml", "try/instance.yaml", "gitops/instances/shared.yaml")
+    names += ("preview.yaml",)
     files = (EXAMPLES / name for name in names)
     ours = [each for each in load(*files) if each["kind"] in OURS]
     found = [problems(each) + unknown_fields(each, schema(each["kind"])) for each in ours]
-    assert found == [[], [], [], []]
+    assert found == [[]] * 6
+
+
+def test_egress_policy_selects_the_pods_of_the_controller():
+    (policy,) = load(EXAMPLES / "egress-policy.yaml")
+    (deployment,) = load(BASE / "deployment.yaml")
+    assert policy["spec"]["podSelector"] == deployment["spec"]["selector"]
+    assert policy["spec"]["policyTypes"] == ["Egress"]
 
 
 @pytest.mark.parametrize("file", sorted(FLEET.rglob("*.yaml")), ids=label)

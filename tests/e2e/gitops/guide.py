@@ -33,6 +33,7 @@ class Guide:
     def manifest(self, path: str) -> str:
         """Return the example or the guide's YAML block that has this path in its first line."""
         texts = [file.read_text() for file in (ROOT / "examples" / "gitops").rglob("*.yaml")]
+        texts.append((ROOT / "examples" / "preview.yaml").read_text())
         texts += [block.text for block in blocks(GITOPS, "yaml")]
         (text,) = (each for each in texts if each.startswith(f"# {path}\n"))
         postgres, openbao = self.installation.postgres, self.installation.openbao

@@ -12,7 +12,7 @@ from tests.support.cluster import third_party
 from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import external_resources, log_in
-from tests.support.docs.pages import GITOPS, commands
+from tests.support.docs.pages import GITOPS, commands, split_commands
 from tests.support.server.process import until
 
 RELEASES = "database-hooks/releases.yaml"
@@ -121,7 +121,8 @@ def test_protected_tenant_and_namespace_are_not_pruned(guide, operation):
 def test_annotation_stays_only_with_the_documented_field_manager(operation):
     admin = operation.administrator
     admin.kubectl("annotate", "-n", "team-a", "pgtenant/orders", "example.com/by-hand=true")
-    operation.follow(*commands("Changes with kubectl"))
+    annotate, *_ = split_commands(commands("Revoke a password")[0])
+    operation.follow(annotate)
     handled = "--for=jsonpath={.status.lastHandledRotateNow}=incident-4711"
     admin.kubectl("wait", "-n", "team-a", "pgtenant/orders", handled, WAIT)
     reconcile(admin, "apps")
