@@ -48,7 +48,7 @@ kubectl() {
   command kubectl "$@"
 }
 """
-"""Delays the deletion of the Tenant until Metacontroller has synced it again."""
+"""Delays a sourced script's deletion of the Tenant until Metacontroller has synced it again."""
 
 
 @dataclass(frozen=True)
@@ -206,7 +206,7 @@ def test_returning_finalizer_stops_the_script_which_can_be_repeated(cluster):
     _, delete_controllers, check_logins, script, *_ = commands(KEEP)
 
     with pytest.raises(AssertionError, match=r"Conflict.*ResourceVersion in the precondition"):
-        cluster.admin.run_shell(AFTER_THE_FINALIZER_RETURNS, script)
+        cluster.admin.run_shell(AFTER_THE_FINALIZER_RETURNS, f". {script}")
     refused = cluster.admin.get("pgtenant/orders", "-n", "team-a")
     cluster.admin.run_shell(delete_controllers)
     cluster.reload_simulator()

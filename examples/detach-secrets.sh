@@ -1,0 +1,29 @@
+#!/bin/sh
+# Deletes every Tenant and login of the cluster, and keeps their Secrets, databases and roles.
+# Run it only as step 4 of docs/operate/uninstall.md#keep-everything-working.
+set -eu
+if [ $# -gt 0 ]; then
+  echo "detach-secrets.sh takes no arguments, and uses kubectl's current context." >&2
+  exit 2
+fi
+
+servers='jsonpath={.clusters[*].cluster.server}'
+server=$(kubectl config view --minify -o "$servers" 2>/dev/null || kubectl config view -o "$servers")
+minor=$(kubectl version --client -o json | sed -n 's/.*"gitVersion": "v1\.\([0-9]*\).*/\1/p')
+if echo "$server" | grep -Eq '://[^/ ]+/+[^/ ]' && [ "${minor:-0}" -lt 34 ]; then
+  echo 'The server has a path, which this kubectl omits for --raw, so the deletions could reach another cluster.' >&2
+  echo 'Use kubectl 1.34 or later, or a context whose server has no path.' >&2
+  exit 1
+fi
+kubectl delete externalsecrets -A -l app.kubernetes.io/managed-by=database-hooks --cascade=orphan
+for kind in postgresqllogins postgresqltenants; do
+  objects=$(kubectl get "$kind" -A -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name}{"\n"}{end}')
+  echo "$objects" | while read -r namespace name; do
+    [ -n "$name" ] || continue
+    version=$(kubectl -n "$namespace" patch "$kind" "$name" --type=merge \
+      -p '{"metadata":{"finalizers":null}}' -o jsonpath='{.metadata.resourceVersion}')
+    printf '{"propagationPolicy":"Orphan","preconditions":{"resourceVersion":"%s"}}' "$version" |
+      kubectl delete --raw "/apis/database.ddupan.top/v1alpha1/namespaces/$namespace/$kind/$name" \
+        --interactive=false -f - >/dev/null
+  done
+done
