@@ -120,7 +120,7 @@ class Switch:
 
     def move(self, title, *conditions, actions):
         """Follow a planned procedure, which closes the old server."""
-        self._administrator.placeholders["--route=dump"] = f"--route={_ROUTES[title]}"
+        self._administrator.placeholders["--route=ROUTE"] = f"--route={_ROUTES[title]}"
         all_actions = self._shared_actions | Closing(self._old).actions | actions
         self._administrator.follow(title, conditions, all_actions)
 
