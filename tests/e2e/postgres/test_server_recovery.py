@@ -26,8 +26,10 @@ from tests.support.docs.switch import (
     Switch,
     create_tenant,
     delete_tenant,
+    load_rules,
     old_server,
     reasons,
+    rules_of,
 )
 from tests.support.docs.writers import TABLE, Applications
 from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
@@ -56,6 +58,14 @@ def control_data(server, directory):
     command = [server.programs / "pg_controldata", directory]
     printed = subprocess.check_output(command, env={"LC_ALL": "C"}, text=True)
     return dict(re.findall(r"(.+?): +(.*)", printed))
+
+
+def test_rules_admit_the_admin_role_from_the_administrators_address(env):
+    local, yours, _of_controller, rest = rules_of(EMERGENCY)
+
+    load_rules(env.postgres, [local, yours, rest])
+
+    assert can_log_in(env, env.postgres.admin, "postgres")
 
 
 def test_standby_of_a_server_that_was_shut_down_gets_every_write(env, tmp_path):
