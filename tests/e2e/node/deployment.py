@@ -43,7 +43,7 @@ class Deployed(Caller):
 
     installation: Installation
     printed: dict[str, list[str]]
-    """The results that the guide shows, as its commands printed them, keyed by section."""
+    """What the guide's commands for checks and results printed, keyed by section."""
 
     @property
     def administrator(self) -> Administrator:

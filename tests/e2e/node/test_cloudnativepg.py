@@ -6,10 +6,11 @@ The tests run in this order.
 import pytest
 
 from tests.e2e.node import cloudnativepg
+from tests.e2e.node.deployment import PROVISION
 from tests.e2e.node.operator_guide import TEAM, reading
 from tests.e2e.node.writers import query, writing
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import CLOUDNATIVEPG
+from tests.support.docs.pages import CLOUDNATIVEPG, INSTALL
 
 pytestmark = pytest.mark.skipif(
     not cloudnativepg.is_supplied(), reason=f"needs {', '.join(cloudnativepg.VARIABLES)}"
@@ -33,7 +34,7 @@ def cluster(reader):
 
 def test_application_logs_in_with_verify_full(reader):
     printed = reader.install()
-    assert_shown(CLOUDNATIVEPG, "Connect an application to the Cluster", printed)
+    assert_shown(INSTALL, PROVISION, printed, 1)
     assert reader.secret()["sslmode"] == "verify-full"
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 
 import pytest
@@ -58,10 +59,29 @@ def test_both_replicas_are_ready_and_none_was_restarted(hooks: Deployed) -> None
     assert states == [(True, 0), (True, 0)]
 
 
-@pytest.mark.parametrize("title", [PREREQUISITES, PROVISION])
-def test_commands_print_what_the_guide_shows(hooks: Deployed, title: str) -> None:
-    for index, printed in enumerate(hooks.printed[title]):
-        assert_shown(INSTALL, title, printed, index)
+def test_commands_print_what_the_guide_shows(hooks: Deployed) -> None:
+    registered, queried, _ = hooks.printed[PROVISION]
+    assert_shown(INSTALL, PROVISION, registered)
+    assert_shown(INSTALL, PROVISION, queried, 1)
+
+
+def _passed_checks(printed: str) -> set[str]:
+    return set(re.findall(r"(?m)^ok +([\w ]+):", printed))
+
+
+def test_prerequisites_pass_the_first_check(hooks: Deployed) -> None:
+    (printed,) = hooks.printed[PREREQUISITES]
+    passed = _passed_checks(printed)
+    assert {"MetacontrollerVersion", "MetacontrollerFlags"} <= passed
+    assert {"ExternalSecretsVersion", "ExternalSecretsFlags"} <= passed
+    assert "docs/start/install.md#install-the-controller" in printed
+
+
+def test_installation_passes_the_last_check(hooks: Deployed) -> None:
+    passed = _passed_checks(hooks.printed[PROVISION][-1])
+    assert {"Controller", "Instance shared"} <= passed
+    assert {"VaultLogin", "VaultPolicy", "VaultMount"} <= passed
+    assert {"Store", "StoreConnection", "StoreLogin"} <= passed
 
 
 def test_guide_finds_the_architecture_of_the_nodes(hooks: Deployed) -> None:

@@ -4,12 +4,13 @@ import pytest
 
 from hooks.shared import manifests
 from tests.e2e.node import pgo
+from tests.e2e.node.deployment import PROVISION
 from tests.e2e.node.operator_guide import TEAM, reading
 from tests.e2e.node.pgo_cluster import SECONDS, PgoCluster
 from tests.e2e.node.writers import query, writing
 from tests.support.builders import tenant
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import CRUNCHY_PGO
+from tests.support.docs.pages import CRUNCHY_PGO, INSTALL
 from tests.support.server.process import until
 
 pytestmark = pytest.mark.skipif(not pgo.is_supplied(), reason=f"needs {', '.join(pgo.VARIABLES)}")
@@ -41,7 +42,7 @@ def reader(archives, authority, tmp_path_factory):
 
 def test_application_logs_in_with_verify_full(reader):
     printed = reader.install()
-    assert_shown(CRUNCHY_PGO, "Connect an application to the PostgresCluster", printed)
+    assert_shown(INSTALL, PROVISION, printed, 1)
     assert reader.secret()["sslmode"] == "verify-full"
 
 
