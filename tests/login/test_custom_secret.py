@@ -74,10 +74,10 @@ def test_any_text_is_either_accepted_or_reported():
 
 
 def test_passwords_are_escaped_as_documented(env):
-    placeholders = section(DOCS / "reference" / "secret.md", "Placeholders")
-    table = [row for row in rows(placeholders) if "$(password:" in row[0]]
+    placeholders = section(DOCS / "reference" / "secret.md", "Placeholders in each format")
+    table = rows(placeholders)
     env.put(username=env.name, password="a b'c\"d:e\\f")
-    Account(env).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
+    Account(env).annotate(secret_keys=json.dumps({"all": " ".join(row[1] for row in table)}))
     assert env.secret()["all"] == " ".join(row[2] for row in table) != ""
 
 

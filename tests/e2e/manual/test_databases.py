@@ -1,5 +1,7 @@
 """The guides to databases, Secrets and charts show what their examples print."""
 
+import shlex
+
 import pytest
 
 from tests.support.cluster.tenants import tenant
@@ -17,6 +19,14 @@ def provision(reader, name):
     reader.operation.await_ready("pgtenant", name, "team-a")
 
 
+def query(reader, name, *statements):
+    """Sync a Tenant, and return the lines that psql prints as its role."""
+    target = f"pgtenant/{name} -n team-a"
+    options = shlex.join(f"--command={each}" for each in statements)
+    reader.run(f"kubectl hooks sync {target}")
+    return reader.run(f"kubectl hooks psql {target} -- -At {options}").splitlines()
+
+
 @pytest.fixture
 def orders(reader):
     """The Ready Tenant `orders`, which is dropped afterwards so that no edit outlasts its test."""
@@ -30,25 +40,44 @@ def orders(reader):
 
 def test_first_tenant_is_ready_and_logs_in(reader):
     reader.follow(DATABASES, "Get a database")
-    reader.follow(DATABASES, "Read the status")
     reader.follow(CONNECT, "Test the credentials")
 
 
-def test_misspelt_extension_is_reported(reader):
-    reader.follow(DATABASES, "If the Tenant is not Ready", exit_codes=(1,))
+def test_sync_reports_a_misspelt_extension(reader):
+    manifest = tenant()
+    manifest["metadata"]["name"] = "search"
+    manifest["spec"]["extensions"] = ["uuid_ossp"]
+    reader.operation.administrator.apply(manifest)
+    printed = reader.run("kubectl hooks sync pgtenant/search -n team-a", exit_codes=(1,))
+    assert "InvalidSpec: spec.extensions: uuid_ossp is called uuid-ossp" in printed
 
 
 @pytest.mark.usefixtures("orders")
 def test_added_extension_works(reader):
     reader.follow(DATABASES, "Add an extension")
+    assert query(reader, "orders", "SELECT similarity('order', 'orders')") == ["0.625"]
 
 
-@pytest.mark.parametrize(
-    "title",
-    ["Choose the names", "Create schemas", "Role settings", "Choose the encoding and locale"],
-)
-def test_new_tenant_has_the_declared_option(reader, title):
-    reader.follow(DATABASES, title)
+def test_new_tenant_has_the_declared_names(reader):
+    reader.follow(DATABASES, "Choose the names")
+    reader.operation.await_ready("pgtenant", "my-app", "team-a")
+    secret = reader.operation.secret("team-a", "my-app-database")
+    assert secret["database"] == "my_app"
+    assert secret["username"] == "my_app"
+
+
+def test_new_tenant_has_the_declared_options(reader):
+    reader.follow(DATABASES, "Schemas, role settings and locale")
+    locale = "SELECT getdatabaseencoding(), datcollate, datctype FROM pg_database"
+    found = query(
+        reader,
+        "shop",
+        r"\dn au*",
+        "SHOW search_path",
+        "SHOW statement_timeout",
+        f"{locale} WHERE datname = 'shop'",
+    )
+    assert found == ["audit|shop", "auth|shop", "app, public", "30s", "UTF8|C|C"]
 
 
 def test_deletion_returns_when_the_database_is_dropped(reader):
@@ -60,11 +89,15 @@ def test_deletion_returns_when_the_database_is_dropped(reader):
 @pytest.mark.usefixtures("orders")
 def test_secret_gets_the_declared_entries(reader):
     reader.follow(SECRETS, "Add keys")
-    reader.follow(SECRETS, "Add labels and annotations")
+    labelled = reader.run("kubectl -n team-a get secret -l app.kubernetes.io/part-of=shop -o name")
+    assert labelled.split() == ["secret/shared-orders-postgresql"]
 
 
 def test_secret_gets_the_variables_of_a_chart(reader):
     reader.follow(CHARTS, "Pass the Secret with envFrom")
+    reader.operation.await_ready("pgtenant", "keycloak", "team-a")
+    secret = reader.operation.secret("team-a", "shared-keycloak-postgresql")
+    assert {"KC_DB_PASSWORD", "KC_DB_URL", "KC_DB_USERNAME"} <= secret.keys()
 
 
 def test_renamed_secret_has_the_same_credentials(reader):

@@ -13,18 +13,22 @@ from tests.support.docs.pages import DOCS
 PAGE = DOCS / "guides" / "secrets.md"
 FRAGMENTS = [*"{}$()\"'\\`-:#&*![]\n\t é😀", "{{", "}}", "{{ .password }}", "$(host)", "a: ", "\\U"]
 
+_KEYS = "database.ddupan.top/secret-keys"
+_FILES = "# Configuration files\n"
+
 
 def documented_annotations():
-    """Return the annotations with which the guide adds keys, labels and annotations."""
-    with_keys, _with_files, with_labels, *_ = examples(PAGE)
-    return with_keys["metadata"]["annotations"] | with_labels["metadata"]["annotations"]
+    """Return the annotations of the guide's first example, without its files."""
+    annotations = examples(PAGE)[0]["metadata"]["annotations"]
+    keys, _files = annotations[_KEYS].split(_FILES)
+    return annotations | {_KEYS: keys}
 
 
 def documented_files():
-    """Return the value of `secret-keys` with which the guide adds a JSON and a YAML file."""
-    _with_keys, with_files, *_ = examples(PAGE)
-    (keys,) = with_files["metadata"]["annotations"].values()
-    return keys
+    """Return the part of `secret-keys` with which the guide adds a JSON and a YAML file."""
+    annotations = examples(PAGE)[0]["metadata"]["annotations"]
+    _keys, files = annotations[_KEYS].split(_FILES)
+    return files
 
 
 def assert_files_parse(secret):
