@@ -18,13 +18,16 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs import timeouts
 from tests.support.docs.examples import examples
-from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, rows, section
 from tests.support.postgres import pooler_recipe
 from tests.support.tools.programs import PYTHON
 
 PAGE = DOCS / "guides" / "connect.md"
-TABLE = {name: cells for name, *cells in rows(section(PAGE, "Configure your driver"))}
+TABLE = {
+    name: cells
+    for names, *cells in rows(section(PAGE, "Configure your driver"))
+    for name in names.split(", ")
+}
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
 VERIFIES = "; verifies a CA that you pass"
 JDBC = "org.postgresql:postgresql:42.7.8"
@@ -203,7 +206,7 @@ def test_password_file_logs_in(secrets, authority, tmp_path):
     (script,) = commands("Password file", PAGE)
     ended = run(["sh", "-ec", script.replace("/etc/", f"{tmp_path}/")], tmp_path)
     assert ended.stderr == ""
-    assert_shown(PAGE, "Password file", ended.stdout.replace(secret["username"], "orders"))
+    assert ended.stdout.strip() == secret["username"]
 
 
 @pytest.mark.variants("release", keep="asyncpg")
