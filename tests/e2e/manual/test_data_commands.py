@@ -66,13 +66,26 @@ def bring(reader, installation):
 
 
 @pytest.mark.usefixtures("orders")
-@pytest.mark.parametrize("title", ["Run psql", "Run a script", "Export and import files"])
-def test_psql_prints_the_shown_result(reader, title):
-    checkout = reader.operation.administrator.checkout
+def test_psql_prints_the_shown_result(reader):
+    reader.follow(PSQL, "Run psql")
+
+
+@pytest.mark.usefixtures("orders")
+def test_psql_runs_a_script(reader):
     migration = "ALTER TABLE invoices ADD due date; CREATE INDEX ON invoices (due);"
-    (checkout / "migration.sql").write_text(migration)
+    (reader.operation.administrator.checkout / "migration.sql").write_text(migration)
+    printed = reader.run(*commands("Run a script", PSQL))
+    assert printed.splitlines() == ["ALTER TABLE", "CREATE INDEX"]
+
+
+@pytest.mark.usefixtures("orders")
+def test_psql_exports_and_imports_files(reader):
+    checkout = reader.operation.administrator.checkout
     (checkout / "invoices.csv").write_text("3,5.00\n4,7.50\n")
-    reader.follow(PSQL, title)
+    _, imported = map(reader.run, commands("Export and import files", PSQL))
+    (exported,) = checkout.glob("psql-files-*/invoices.csv")
+    assert exported.read_text() == "1,19.90\n2,250.00\n"
+    assert imported.strip() == "COPY 2"
 
 
 @pytest.mark.usefixtures("orders")
@@ -100,13 +113,19 @@ def test_refused_archive_is_restored_with_the_printed_option(reader, create_stag
     function = "CREATE FUNCTION stamp() RETURNS trigger LANGUAGE c AS 'moddatetime', 'moddatetime'"
     bring("legacy", INVOICES, function)
     reader.follow(RESTORE, "Bring a database from outside", exit_codes=(1,))
-    reader.follow(RESTORE, "Exclude an object")
+    printed = reader.run(*commands("Exclude an object", RESTORE))
+    assert "excluded: FUNCTION public.stamp()" in printed
+    assert "Restored legacy.dump" in printed
 
 
 def test_archive_is_restored_with_its_search_path(reader, create_staging, bring):
     create_staging()
     bring("shop", "CREATE SCHEMA shop", "ALTER DATABASE shop SET search_path = shop, public")
-    reader.follow(RESTORE, "Search path")
+    manifest, restore = own_blocks(RESTORE, "Search path")
+    reader.apply(manifest.text)
+    printed = reader.run(restore.text)
+    assert "left out: the source's value of search_path" in printed
+    assert "Restored shop.dump" in printed
 
 
 def test_login_keeps_the_applications_policy(reader, create_staging, bring):
@@ -119,4 +138,7 @@ def test_login_keeps_the_applications_policy(reader, create_staging, bring):
         "ALTER TABLE notes ENABLE ROW LEVEL SECURITY",
         "CREATE POLICY visible ON notes TO app USING (published)",
     )
-    reader.follow(RESTORE, "Row security")
+    printed = reader.run(*commands("Row security", RESTORE))
+    visible = reader.run("kubectl hooks psql pglogin/staging-app -n team-a -- -Atc 'TABLE notes'")
+    assert "staging_app will read every table" in printed
+    assert visible.splitlines() == ["Welcome|t"]
