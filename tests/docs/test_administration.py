@@ -131,7 +131,8 @@ def test_rotated_admin_password_takes_effect_on_next_sync(
 def test_namespace_restriction_applies_to_new_tenants_only(
     env: TenantEnvironment, manual: Manual
 ) -> None:
-    some, none = metadata_commands("Restrict to namespaces", SHARED_SERVERS)
+    (some,) = metadata_commands("Set limits", SHARED_SERVERS)
+    none = "kubectl annotate pginstance shared --overwrite database.ddupan.top/allowed-namespaces="
     reasons = []
     for name, block in ((f"{env.name}b", some), (f"{env.name}c", none)):
         manual.follow(block)

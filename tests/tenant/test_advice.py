@@ -360,7 +360,7 @@ PROVISIONING_CASES = [
     Case(
         "does not accept new Tenants from namespace",
         close_the_instance,
-        lambda admin: admin.follow(metadata_commands("Restrict to namespaces", SHARED_SERVERS)[0]),
+        lambda admin: admin.follow(metadata_commands("Set limits", SHARED_SERVERS)[0]),
     ),
     Case(
         "cannot change: set it back",

@@ -1,7 +1,6 @@
 """The guides to logins, rotation, shared servers and poolers show what their commands print."""
 
-from contextlib import contextmanager
-from pathlib import Path
+import shlex
 
 import psycopg
 import pytest
@@ -55,25 +54,11 @@ def first_manifest(page, title):
     return next(block.text for block in own_blocks(page, title) if block.language == "yaml")
 
 
-def check_output(reader, page, title, exit_code=0):
-    """Run the command of a section and compare its output, without applying its manifests."""
-    (command,) = commands(title, page)
-    printed = reader.run(command, exit_codes=(exit_code,))
-    assert_shown(page, title, printed)
-
-
-@contextmanager
-def rejected_by_hba(postgres, role):
-    ((name,),) = postgres.sql("SHOW hba_file")
-    file = Path(name)
-    rules = file.read_text()
-    file.write_text(f"host all {role} all reject\n{rules}")
-    postgres.sql("SELECT pg_reload_conf()")
-    try:
-        yield
-    finally:
-        file.write_text(rules)
-        postgres.sql("SELECT pg_reload_conf()")
+def psql(reader, target, statement):
+    """Sync a Tenant or login, and return what psql prints as its role, or the error."""
+    reader.run(f"kubectl hooks sync {target} -n team-a")
+    command = f"kubectl hooks psql {target} -n team-a -- -Atc {shlex.quote(statement)}"
+    return reader.run(command, exit_codes=(0, 1)).strip()
 
 
 @pytest.fixture(autouse=True)
@@ -94,27 +79,50 @@ def orders(reader):
 def test_lifecycle_of_a_login(reader):
     reader.follow(LOGINS, "Add a read-only login")
     reader.follow(LOGINS, "Check what a login can do", exit_codes=(1,))
-    reader.follow(SHARED_SERVERS, "Delete an Instance")
-    reader.follow(LOGINS, "Change the access")
+
+    dependents = reader.run(commands("Delete an Instance", SHARED_SERVERS)[0])
+    assert [line.split()[1] for line in dependents.splitlines()[1::2]] == ["orders", "reader"]
+
+    reader.apply(first_manifest(LOGINS, "Add a read-only login").replace("ReadOnly", "ReadWrite"))
+    assert psql(reader, "pglogin/reader", "DELETE FROM invoices WHERE false") == "DELETE 0"
+
     reader.follow(LOGINS, "Delete a login")
-
-
-def test_login_that_the_server_does_not_admit(reader, installation):
-    with rejected_by_hba(installation.postgres, "orders_reader"):
-        reader.apply(first_manifest(LOGINS, "Add a read-only login"))
-        reader.run("kubectl -n team-a wait pglogin reader --for=condition=Ready=False")
-        reader.follow(LOGINS, "Find out why a login is not Ready")
+    roles = reader.operation.installation.postgres.sql("SELECT rolname FROM pg_roles")
+    assert ("orders_reader",) not in roles
 
 
 def test_migration_as_the_owner(reader):
-    reader.follow(LOGINS, "Run migrations as the owner", exit_codes=(1,))
+    reader.follow(LOGINS, "Run migrations as the owner")
     reader.run("kubectl -n team-a delete deployment web")
+    reader.operation.await_ready("pglogin", "web", "team-a")
+    psql(reader, "pgtenant/orders", "CREATE TABLE carts (id serial)")
+
+    inserted = psql(reader, "pglogin/web", "INSERT INTO carts DEFAULT VALUES")
+    created = psql(reader, "pglogin/web", "CREATE TABLE coupons ()")
+
+    assert inserted == "INSERT 0 1"
+    assert "permission denied for schema public" in created
 
 
-def test_custom_logins(reader):
-    reader.follow(LOGINS, "Limit a login to some tables", exit_codes=(1,))
-    reader.follow(LOGINS, "Grant functions and columns", exit_codes=(1,))
+def test_login_with_listed_tables(reader):
+    reader.follow(LOGINS, "Limit a login to some tables")
     reader.follow(LOGINS, "Update privileges after a migration")
+
+    listed = psql(reader, "pglogin/relay", "DELETE FROM outbox WHERE false")
+    unlisted = psql(reader, "pglogin/relay", "SELECT * FROM invoices")
+
+    assert listed == "DELETE 0"
+    assert "permission denied for table invoices" in unlisted
+
+
+def test_login_with_listed_columns(reader):
+    reader.follow(LOGINS, "Grant functions and columns")
+
+    listed = psql(reader, "pglogin/shop", "SELECT id, name FROM users")
+    unlisted = psql(reader, "pglogin/shop", "SELECT * FROM users")
+
+    assert listed == "1|Ada"
+    assert "permission denied for table users" in unlisted
 
 
 def test_revocation(reader):
@@ -138,23 +146,25 @@ def test_scheduled_rotation(reader):
         until(lambda: secret(reader)["username"] == "orders_a")
         until(is_overdue)
         reader.follow(ROTATION, "See the result of a rotation")
-        reader.follow(ROTATION, "If a rotation is delayed")
+        cause = reader.run(*commands("If a rotation is delayed", ROTATION))
         reader.run(f"{annotate}-")
         until(lambda: secret(reader)["username"] != "orders_a")
-        reader.follow(ROTATION, "Turn rotation off")
+
+    assert cause.startswith("RotationOverdue: the previous role 'orders' still has connections")
+    assert secret(reader)["username"] == "orders"
 
 
 def test_server_policies(reader):
-    for title in ("Restrict to namespaces", "Set default timeouts"):
-        reader.apply(first_manifest(SHARED_SERVERS, title))
-    reader.follow(SHARED_SERVERS, "Limit connections")
+    reader.follow(SHARED_SERVERS, "Set limits")
     reader.run("kubectl create namespace team-c")
     create_tenant(reader, "wiki", "team-c")
     create_tenant(reader, "billing")
     reader.operation.await_ready("pgtenant", "billing", "team-a")
 
-    check_output(reader, SHARED_SERVERS, "Restrict to namespaces", exit_code=1)
-    check_output(reader, SHARED_SERVERS, "Set default timeouts")
+    own_limit = "SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"
+    reader.follow(SHARED_SERVERS, "Restrict to namespaces", exit_codes=(1,))
+    assert psql(reader, "pgtenant/orders", own_limit) == "20"
+    assert psql(reader, "pgtenant/billing", "SHOW statement_timeout") == "5min"
 
 
 def test_admission_policy(reader):
@@ -163,7 +173,9 @@ def test_admission_policy(reader):
     reader.apply(first_manifest(SHARED_SERVERS, title))
     until(lambda: "denied" in reader.run(dry_run, exit_codes=(0, 1)))
 
-    check_output(reader, SHARED_SERVERS, title, exit_code=1)
+    refusal = reader.run(dry_run, exit_codes=(1,))
+
+    assert "this PostgreSQLInstance takes new Tenants" in refusal
 
 
 def test_pooler(reader, installation, authority):
