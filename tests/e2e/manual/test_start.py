@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.cluster.installation import ADMIN_SECRET, NAMESPACE
 from tests.support.docs.output import assert_shown, own_blocks
-from tests.support.docs.pages import DOCS, INSTALL, ROOT
+from tests.support.docs.pages import DOCS, INSTALL, ROOT, commands
 from tests.support.docs.procedure import follow_steps
 
 README = ROOT / "README.md"
@@ -117,4 +117,7 @@ def test_import_of_a_listed_database(reader, admin):
 
 @pytest.mark.usefixtures("mistyped_password")
 def test_instance_with_mistyped_password(reader):
-    reader.follow(INSTALL, "If the Instance is not Ready", exit_codes=(1,))
+    printed = reader.run(*commands("If the Instance is not Ready", INSTALL), exit_codes=(1,))
+    assert "-> LoggedIn" in printed
+    assert "AuthenticationFailed: the server rejected the credentials" in printed
+    assert "--from-file=username=username.txt --from-file=password=password.txt" in printed

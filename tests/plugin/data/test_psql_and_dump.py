@@ -88,7 +88,7 @@ def test_exports_are_saved_after_an_error(psql):
 
 def test_guide_exports_and_imports_rows(team, psql):
     team.env.as_owner("ALTER TABLE t RENAME TO invoices")
-    export, _, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
+    export, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
     words, _, name = load.partition(" < ")
     psql(words, exported(psql(export).stderr)[name.strip()].encode())
     assert team.rows("SELECT count(*) FROM invoices") == [(6,)]
