@@ -11,13 +11,14 @@ from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import assert_locked_out
-from tests.support.docs.access import earlier_sessions, run_sql, server_time
-from tests.support.docs.pages import commands
+from tests.support.docs.access import run_sql, server_time
+from tests.support.docs.pages import commands, sql_blocks
 from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.server.process import until
 
 pytestmark = pytest.mark.matrix
 
+TIMEOUT = 3
 PLANTED = "set-in-the-late-session"
 
 
@@ -51,13 +52,18 @@ def revoke(env, manual, token):
 
 
 def end_late_sessions(env, revoked_at):
-    """Follow the step of "After a leak", and return the roles of the sessions that it ends."""
-    listed = earlier_sessions(env.postgres, revoked_at)
-    roles = (env.name, f"{env.name}_a", f"{env.name}_b")
-    late = {pid: role for pid, role in listed.items() if role in roles}
-    for pid in late:
-        env.postgres.sql("SELECT pg_terminate_backend(%s)", [pid])
-    return list(late.values())
+    """Run the step of "After a leak", and return the roles of the sessions that it ends."""
+    (step,) = (block for block in sql_blocks("After a leak") if "REVOKED_AT" in block)
+    # A login that has begun keeps the timeout that it started with.
+    env.as_superuser(
+        f"ALTER SYSTEM SET authentication_timeout = {TIMEOUT}", "SELECT pg_reload_conf()"
+    )
+    until(lambda: env.query_column("SHOW authentication_timeout") == [f"{TIMEOUT}s"])
+    _slept, *ended = run_sql(env, step.replace("REVOKED_AT", revoked_at), env.postgres.admin)
+    (waited,) = env.query_column("SELECT now() - %s::timestamptz", revoked_at)
+    env.as_superuser("ALTER SYSTEM RESET authentication_timeout", "SELECT pg_reload_conf()")
+    assert waited.total_seconds() >= TIMEOUT
+    return [role for role, *_ in ended]
 
 
 @pytest.mark.variants("exhaustive")

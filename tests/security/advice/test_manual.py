@@ -225,8 +225,9 @@ def free_connections(db, count, limit, terminate):
 
 
 @follows("After a leak")
-def terminate_sessions(db, terminate):
+def terminate_sessions(db, terminate, terminate_earlier):
     with db.env.session(db.owner):
+        assert db.as_admin(terminate_earlier.replace("REVOKED_AT", "2000-01-01")) == [("",)]
         terminated = db.as_admin(terminate)
         assert ("t",) in terminated
 
