@@ -49,7 +49,7 @@ def check(run: Run, facts: Facts, druid: Cluster) -> Run:
         return _search(run, facts, facts.cluster_created, druid)
     except Unavailable as error:
         if type(error) is DruidUnavailable and not error.fix:  # a long history always times out
-            error.fix = f"If only the search for an earlier run fails, see {_WAITING_PAGE}"
+            error.fix = f"If only the search for an earlier task fails, see {_WAITING_PAGE}"
         raise
     except EffectError as error:
         return _unchecked(run, str(error))
