@@ -207,7 +207,8 @@ def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
     until(lambda: len(server.call("GET", status)["payload"]["activeTasks"]) == 3)
 
     kafka.produce(datasource, [BAD_ROW])
-    await_message(env, "Max parse exceptions")
+    await_message(env, "is UNHEALTHY_TASKS. Task")  # the controller may notice the failures first
+    assert "Max parse exceptions" in env.message()
     cause = re.search(r"is UNHEALTHY_TASKS\. Task (\S+) failed", env.message())
     assert cause, env.message()
     assert server.tasks(datasource)[cause[1]] == "FAILED"
