@@ -19,6 +19,7 @@ from tests.support.server.process import until
 pytestmark = needs_kube_state_metrics
 
 PAGE = DOCS / "operate" / "monitoring.md"
+ANNOTATE_ORDERS = ("annotate", "pgtenant/orders", "-n", "team-a")
 
 
 def tenant(name, database):
@@ -64,15 +65,20 @@ def prometheus(installation, operation, tmp_path_factory):
 
 @pytest.fixture(scope="class")
 def alerts(operation, prometheus):
-    """The firing alerts, once a Tenant has a Conflict and a batch has rejected all rows."""
+    """The firing alerts of a Conflict, a batch that has rejected all rows, and a warning."""
     admin = operation.administrator
     admin.apply(tenant("billing", "orders"), batch("baorded"))
-    expected = {"DatabaseObjectNotReady", "DatabaseObjectWarning"}
-    until(lambda: expected <= {alert["labels"]["alertname"] for alert in prometheus.firing()})
-    yield prometheus.firing()
+    admin.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook=test")
+    until(lambda: firing_by_name(prometheus).keys() >= {"billing", "ferry-boardings", "orders"})
+    yield firing_by_name(prometheus)
+    admin.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook-")
     admin.kubectl("delete", "pgtenant/billing", "-n", "team-a")
     admin.kubectl("delete", "druidin", "--all", "-n", "druid")
     until(lambda: not prometheus.firing())
+
+
+def firing_by_name(prometheus):
+    return {alert["labels"].get("name"): alert for alert in prometheus.firing()}
 
 
 def run_command_of(alert, operation):
@@ -91,15 +97,16 @@ def legend(target, labels):
 
 @pytest.mark.usefixtures("alerts")
 class TestBrokenObjects:
-    def test_each_has_one_alert_with_its_name(self, alerts):
-        labels = [alert["labels"] for alert in alerts]
-        assert [(each["alertname"], each["namespace"], each["name"]) for each in labels] == [
+    def test_each_has_one_alert_with_its_name(self, prometheus):
+        labels = [alert["labels"] for alert in prometheus.firing()]
+        assert sorted((each["alertname"], each["namespace"], each["name"]) for each in labels) == [
+            ("DatabaseObjectNotReady", "druid", "ferry-boardings"),
             ("DatabaseObjectNotReady", "team-a", "billing"),
-            ("DatabaseObjectWarning", "druid", "ferry-boardings"),
+            ("DatabaseObjectWarning", "team-a", "orders"),
         ]
 
     def test_alert_names_the_object_and_its_reason(self, alerts):
-        conflict, _ = alerts
+        conflict = alerts["billing"]
         assert conflict["labels"] == {
             "alertname": "DatabaseObjectNotReady",
             "name": "billing",
@@ -113,14 +120,17 @@ class TestBrokenObjects:
         assert "`kubectl hooks why pgtenant/billing -n team-a`" in annotations["description"]
 
     def test_command_shows_the_conflict(self, alerts, operation):
-        conflict, _ = alerts
+        conflict = alerts["billing"]
         printed = " ".join(run_command_of(conflict, operation).split())
         assert "Conflict: database 'orders' is registered for Tenant orders." in printed
 
     def test_command_shows_why_the_rows_were_rejected(self, alerts, operation):
-        _, warning = alerts
-        printed = run_command_of(warning, operation)
+        printed = run_command_of(alerts["ferry-boardings"], operation)
         assert "timestampSpec" in printed
+
+    def test_command_shows_the_warning(self, alerts, operation):
+        printed = run_command_of(alerts["orders"], operation)
+        assert "helm.sh/hook" in printed
 
     @pytest.mark.parametrize(
         ("name", "shown"),
@@ -145,13 +155,14 @@ class TestBrokenObjects:
 
     @pytest.mark.parametrize(
         ("namespace", "expected"),
-        [(".*", [4, 3, 2]), ("team-a", [2, 1, 1]), ("monitoring", [0, 0, 0])],
+        [(".*", [4, 2, 3]), ("team-a", [2, 1, 2]), ("monitoring", [0, 0, 0])],
     )
     def test_dashboard_has_the_true_counts(self, prometheus, namespace, expected):
         assert counts(prometheus, namespace) == expected
 
     @pytest.mark.parametrize(
-        ("namespace", "names"), [(".*", ["billing", "ferry-boardings"]), ("team-a", ["billing"])]
+        ("namespace", "names"),
+        [(".*", ["billing", "ferry-boardings", "orders"]), ("team-a", ["billing", "orders"])],
     )
     def test_dashboard_lists_them(self, prometheus, namespace, names):
         rows = prometheus.query(panel_query(TABLE, namespace))
@@ -172,5 +183,6 @@ class TestBrokenObjects:
 class TestRepair:
     def test_alerts_end(self, operation, prometheus):
         operation.administrator.apply(tenant("billing", "billing"), batch("boarded"))
+        operation.administrator.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook-")
         until(lambda: counts(prometheus) == [4, 4, 0])
         until(lambda: not prometheus.firing())
