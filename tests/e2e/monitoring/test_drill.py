@@ -20,6 +20,7 @@ pytestmark = needs_kube_state_metrics
 
 PAGE = DOCS / "operate" / "monitoring.md"
 ANNOTATE_ORDERS = ("annotate", "pgtenant/orders", "-n", "team-a")
+ENCODING = "database.ddupan.top/encoding"
 
 
 def tenant(name, database):
@@ -68,10 +69,10 @@ def alerts(operation, prometheus):
     """The firing alerts of a Conflict, a batch that has rejected all rows, and a warning."""
     admin = operation.administrator
     admin.apply(tenant("billing", "orders"), batch("baorded"))
-    admin.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook=test")
+    admin.kubectl(*ANNOTATE_ORDERS, f"{ENCODING}=LATIN1")
     until(lambda: firing_by_name(prometheus).keys() >= {"billing", "ferry-boardings", "orders"})
     yield firing_by_name(prometheus)
-    admin.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook-")
+    admin.kubectl(*ANNOTATE_ORDERS, f"{ENCODING}-")
     admin.kubectl("delete", "pgtenant/billing", "-n", "team-a")
     admin.kubectl("delete", "druidin", "--all", "-n", "druid")
     until(lambda: not prometheus.firing())
@@ -130,7 +131,7 @@ class TestBrokenObjects:
 
     def test_command_shows_the_warning(self, alerts, operation):
         printed = run_command_of(alerts["orders"], operation)
-        assert "helm.sh/hook" in printed
+        assert "LATIN1" in printed
 
     @pytest.mark.parametrize(
         ("name", "shown"),
@@ -183,6 +184,6 @@ class TestBrokenObjects:
 class TestRepair:
     def test_alerts_end(self, operation, prometheus):
         operation.administrator.apply(tenant("billing", "billing"), batch("boarded"))
-        operation.administrator.kubectl(*ANNOTATE_ORDERS, "helm.sh/hook-")
+        operation.administrator.kubectl(*ANNOTATE_ORDERS, f"{ENCODING}-")
         until(lambda: counts(prometheus) == [4, 4, 0])
         until(lambda: not prometheus.firing())
