@@ -282,11 +282,9 @@ def test_first_rules_overwrite_those_of_an_administrator(env):
     assert rules_in_druid(env) == FOREVER
 
 
-@rows("before", {"other rules": FOREVER, "no rules": None})
-@rows("status", {"no response": None, "timeout of a proxy": 504})
-def test_reverted_rules_do_not_stay_after_a_lost_response(env, before, status):
-    finish(env, "load", {"rules": before} if before else {})
-    env.druid.faults.append(Fault("POST", "/rules/", processed=True, status=status))
+def write_without_a_response(env, rules, *, arrives, status=None):
+    """Edit the rules, and let Druid become unreachable during their write."""
+    env.druid.faults.append(Fault("POST", "/rules/", processed=arrives, status=status))
     respond = env.druid.respond
 
     def fail_after_the_write(request):
@@ -295,26 +293,46 @@ def test_reverted_rules_do_not_stay_after_a_lost_response(env, before, status):
         return respond(request)
 
     env.druid.respond = fail_after_the_write
-    env.edit(ingestion={"rules": DROP})
+    env.edit(ingestion={"rules": rules})
     env.sync()
-    assert rules_in_druid(env) == DROP
-
     env.druid.respond = respond
     env.druid.faults.clear()
-    env.edit(ingestion={"rules": before})
+    assert (rules_in_druid(env) == rules) is arrives
+
+
+@rows(
+    ("before", "after"),
+    {"reverted": (FOREVER, FOREVER), "removed": (FOREVER, None), "first": (None, None)},
+)
+@rows("status", {"no response": None, "timeout of a proxy": 504})
+def test_withdrawn_rules_do_not_stay_after_a_lost_response(env, before, after, status):
+    finish(env, "load", {"rules": before} if before else {})
+    write_without_a_response(env, DROP, arrives=True, status=status)
+    env.edit(ingestion={"rules": after})
     env.settle()
-    assert rules_in_druid(env) == (before or [])
+    assert rules_in_druid(env) == (after or [])
     assert env.condition() == READY
+    assert "unconfirmed" not in env.status().get("applied", {})
 
 
-def test_rules_are_removed_after_a_write_that_never_arrived(env):
-    finish(env, "load", {"rules": DROP})
-    env.druid.faults.append(Fault("POST", "/rules/", status=502))
-    env.edit(ingestion={"rules": FOREVER})
-    env.sync()
+@rows("is_confirmed", {"confirmed": True, "unconfirmed": False})
+def test_rules_are_removed_after_a_write_that_never_arrived(env, is_confirmed):
+    finish(env, "load", {"rules": DROP} if is_confirmed else {})
+    if not is_confirmed:
+        write_without_a_response(env, DROP, arrives=True)
+    write_without_a_response(env, FOREVER, arrives=False, status=502)
     env.edit(ingestion=NEITHER)
     env.settle()
     assert rules_in_druid(env) == []
+
+
+def test_rules_set_in_druid_stay_after_a_write_that_never_arrived(env):
+    env.druid.coordinator.rules[DOCKS] = FOREVER
+    finish(env, "load", {})
+    write_without_a_response(env, DROP, arrives=False, status=502)
+    env.edit(ingestion=NEITHER)
+    env.settle()
+    assert rules_in_druid(env) == FOREVER
 
 
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:

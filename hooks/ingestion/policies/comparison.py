@@ -276,8 +276,10 @@ def _is_still_as_applied(reading: Reading) -> bool:
     actual = reading.actual
     if not actual or _is_supervisor(reading):
         return False
-    ours = policy.applied.contents.get(policy.kind)
-    return isinstance(actual, Unverified) or not difference(policy.kind, ours, masked(actual))
+    if isinstance(actual, Unverified):
+        return True
+    candidates = policy.applied.candidates(policy.kind)
+    return any(not difference(policy.kind, ours, masked(actual)) for ours in candidates)
 
 
 def _compactor_problem(reading: Reading) -> InvalidCompaction | EffectError | None:
