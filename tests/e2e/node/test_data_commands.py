@@ -103,15 +103,15 @@ def rotate(hooks, name):
 
 def test_staging_is_refreshed_with_rotation_and_a_pooler(hooks, admin, pooler, postgres):
     (admin.checkout / "staging.yaml").write_text(yaml.safe_dump_all(tenant("staging")))
-    script = "".join(commands("Dump before a migration") + commands("Refresh staging"))
-    *prepare, restore = script.replace("-n team-a", " ".join(TEAM)).splitlines()
+    blocks = commands("Dump before a migration") + commands("Refresh staging")
+    *prepare, refresh = (block.replace("-n team-a", " ".join(TEAM)) for block in blocks)
     rotate(hooks, "orders")
     fill = "CREATE TABLE t AS SELECT md5(n::text) FROM generate_series(1, 200000) n;"
     admin.kubectl("hooks", "psql", *ORDERS, stdin=fill)
     admin.run_shell("exec 2>&1", *prepare)
     rotate(hooks, "staging")
 
-    admin.run_shell("exec 2>&1", restore)
+    admin.run_shell("exec 2>&1", refresh)
 
     query = ("--", "-Atc", "SELECT count(*) FROM t", "-c", r"\echo :PORT")
     count, port = admin.kubectl("hooks", "psql", "pglogin/staging", *TEAM, *query).split()
