@@ -9,6 +9,7 @@ import pytest
 from hooks.clients.kubernetes.api import TooLong
 from hooks.core.errors import Denied
 from hooks.ingestion.legacy import first_release
+from hooks.ingestion.policies.applied import Applied
 from hooks.shared.manifests import Manifest
 from hooks_demo.druid.server import Behaviour, Fault
 from tests.support.druid.environment import BATCH, IngestionEnvironment, edited
@@ -333,6 +334,18 @@ def test_rules_set_in_druid_stay_after_a_write_that_never_arrived(env):
     env.edit(ingestion=NEITHER)
     env.settle()
     assert rules_in_druid(env) == FOREVER
+
+
+@rows(
+    ("sent", "kept"),
+    {"retries": ([1, *[2] * 9], [1, 2]), "more than the CRD allows": (range(9), range(1, 9))},
+)
+def test_status_keeps_the_latest_distinct_unconfirmed_rules(sent, kept):
+    applied = Applied()
+    for days in sent:
+        applied = applied.record_unconfirmed([{"period": f"P{days}D"}])
+    expected = [{"rules": [{"period": f"P{days}D"}]} for days in kept]
+    assert applied.to_status()["unconfirmed"] == expected
 
 
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:
