@@ -16,7 +16,7 @@ from hooks.account.server import Previous
 from hooks.account.spec import AccountSpec, Config
 from hooks.clients import CredentialStore, Row
 from hooks.core import report
-from hooks.core.conditions import READY, RECONCILING
+from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.decision import A, Decision, Met, Stuck, Wait
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -44,6 +44,18 @@ def present(
         _of_this_spec(decision, parent), previous.ready, met=READY_MESSAGE, now=now
     )
     return report.build_status(fields | {"phase": phase}, current, parent, now)
+
+
+def without_ready(parent: Manifest, now: datetime) -> Manifest:
+    """Return the object with a status that is not Ready, for an inconclusive sync to repeat."""
+    if not report.is_ready(manifests.status(parent)):
+        return parent
+    message = "the password in the Secret may have been replaced, and is not tested yet"
+    reported = report.build_status(
+        {}, Condition(READY, "Unknown", RECONCILING, message), parent, now
+    )
+    reported["conditions"] += report.merge_other_conditions({report.WARNING: None}, parent, now)
+    return {**parent, "status": reported}
 
 
 def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[object]:

@@ -50,17 +50,18 @@ def read_probes(
     session: AccountSession,
 ) -> tuple[Probes, CredentialFacts]:
     """Log in. Return the results with the credential, which is read again if it is rejected."""
-    finding = vault.finding(facts)
+    finding = vault.newest
     store = session.services.credentials
     used = in_use(facts, finding, secrets)
     direct = _log_in(facts, used, members, session)
-    if isinstance(direct, Refused) and isinstance(finding, StoredCredential):
+    is_rejected = isinstance(direct, Refused) and isinstance(finding, StoredCredential)
+    if is_rejected and not vault.pending_tokens(facts):
         # The stored password is set on the role next, so it must be confirmed as the current one.
         newest = read_or_error(lambda: store.read(facts.spec.kv_path, confirmed=True))
         if newest != finding:
             reread = read_age(facts, newest, secrets, session)
             vault = replace(vault, newest=reread, was_rejected=True)
-            used = in_use(facts, vault.finding(facts), secrets)
+            used = in_use(facts, reread, secrets)
             direct = _log_in(facts, used, members, session)
     if used is None or not isinstance(direct, SessionInfo | LimitReached):
         return Probes(direct), vault

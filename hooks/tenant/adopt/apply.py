@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import TypeGuard
 
 from hooks.account.credential import refill
@@ -53,6 +54,10 @@ def _write_to_server(plan: Plan, row: Row, credentials: Credentials | None, admi
     if former and former.role_oid is not None and plan.has_step("lost"):
         # Its members could otherwise connect to the new database while that is being prepared.
         admin.tenants.roles.drop_role(row.role, oid=former.role_oid)
+    for login in admin.logins.rows.in_database(row.database):
+        # The end of a pending revocation must not reopen a login that is shut out next.
+        if login.namespace != row.namespace and login.rotation.reopens:
+            admin.logins.slots.record(login, partial(replace, reopens=frozenset()))
     approved = plan.slots_to_disable
     admin.logins.roles.forbid_logins_elsewhere(row.database, row.namespace, approved=approved)
     if former and moves_role:

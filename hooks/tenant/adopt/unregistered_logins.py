@@ -35,7 +35,7 @@ from hooks.clients import (
 from hooks.clients.postgres.connecting.scram import ITERATIONS
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
-from hooks.tenant.adopt import passwords
+from hooks.tenant.adopt import passwords, revocations
 from hooks.tenant.adopt.apply import is_taken_over
 from hooks.tenant.adopt.model import Choices, LoginPlan, Step, another_owner
 
@@ -57,10 +57,12 @@ def plan(
         return draft.failed(conflict)
     draft = replace(draft, stored=stored)
     if server.role is None:
+        row = revocations.for_login(row, login, None, tenant, session)
         return _without_role(draft, row, login, session)
     if stored or Previous.of(login).provisioned:
         row = _with_role(row, server.role, session)
         row = _with_salt(row, refill.usable(stored, row), tenant, session)
+        row = revocations.for_login(row, login, refill.usable(stored, row), tenant, session)
         step = Step("restored", f"adopt the current role {row.role!r}")
         draft = replace(draft, row=row, steps=(step,))
         draft = passwords.for_login(draft, row, tenant, choices, session)

@@ -5,8 +5,12 @@ from contextlib import contextmanager
 from dataclasses import replace
 from types import SimpleNamespace
 
+import pytest
+
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.clients.openbao.store import CredentialStore
+from hooks.clients.openbao.transport import Transport
+from hooks.clients.recent import Recent
 from hooks.commands.onboard import controller_policy
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import Unavailable
@@ -82,6 +86,33 @@ class VaultOutage:
     def _send(self, *_arguments, **_options):
         self.calls += 1
         raise Unavailable("OpenBao", "the request timed out")
+
+
+def sync_with_slow_vault(account, seconds):
+    """Sync by a clock that only the vault's requests advance, and return their number.
+
+    The check of the mount is always due. A request that exceeds the deadline still arrives.
+    """
+    env = account.env
+    requests = []
+    exchange = Transport._exchange
+
+    def slowly(transport, request, deadline, token):
+        response = exchange(transport, request, deadline, token)
+        requests.append(request)
+        if not deadline.left():
+            raise Unavailable("OpenBao", "the request timed out")
+        return response
+
+    def wrap(_services):
+        return env.services(clock=lambda: len(requests) * seconds)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Transport, "_exchange", slowly)
+        patch.setattr(env._store, "_checked", Recent())
+        env.sync(account.name, kind=account.kind, wrap=wrap)
+    env.project()
+    return len(requests)
 
 
 @contextmanager

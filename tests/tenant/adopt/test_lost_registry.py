@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 import pytest
 
+from hooks.account.rotation.revocation import LockOut
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.adoption import adopt, create_role, verifier
@@ -171,3 +172,66 @@ def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
     env.as_superuser(f"DROP OWNED BY {role}", f"DROP ROLE {role}", database=env.name)
     env.settle_login()
     assert env.status_of("reader").reason == "Ready"
+
+
+@pytest.fixture
+def revoked(ready):
+    """A Tenant and a login whose rotate-now has completed, and was removed."""
+    accounts = [Account(ready), Account(ready, "reader")]
+    for account in accounts:
+        account.annotate(rotate_now="leak")
+        account.annotate(rotate_now=None)
+    return accounts
+
+
+def lock_outs(accounts):
+    """Sync the accounts, and return how many were locked out."""
+    env = accounts[0].env
+    env.effects.clear()
+    for account in accounts:
+        account.reconcile()
+    return sum(isinstance(effect.action, LockOut) for effect in env.effects)
+
+
+@pytest.mark.variants("exhaustive")
+@pytest.mark.parametrize("is_older", [False, True], ids=["current roles", "older roles"])
+def test_adoption_repeats_a_revocation_only_for_roles_that_predate_it(env, revoked, is_older):
+    lose_rows(env)
+    if is_older:
+        env.as_superuser(*(f"ALTER ROLE {each.role} PASSWORD 'leaked'" for each in revoked))
+
+    result = adopt(env, "--apply", "restored")
+    count = lock_outs(revoked)
+
+    assert result.code == 0, result.output
+    assert count == (2 if is_older else 0)
+    assert [each.works(each.credentials()) for each in revoked] == [True, True]
+
+
+@pytest.mark.exhaustive
+def test_row_that_an_earlier_release_has_adopted_is_not_revoked_again(env, revoked):
+    forget = """UPDATE tenant_registry.tenant
+        SET rotation = rotation || '{"tokens": [], "revoked_before": ""}' WHERE role_name = %s"""
+    env.query_column(forget, env.name)
+
+    at_upgrade = lock_outs(revoked)
+    env.put(username=env.name, password="chosen-later")
+    at_next_version = lock_outs(revoked)
+
+    assert at_upgrade == 0
+    assert at_next_version == 0
+
+
+@pytest.mark.exhaustive
+def test_adoption_with_the_annotation_keeps_the_earlier_passwords_revoked(ready):
+    account = Account(ready)
+    leaked = account.credentials()
+    account.annotate(rotate_now="leak")
+    lose_rows(ready)
+    adopt(ready, "--apply", "restored")
+    account.reconcile()
+
+    ready.put(username=leaked.name, password=leaked.password)
+    account.reconcile()
+
+    assert not account.works(leaked)
