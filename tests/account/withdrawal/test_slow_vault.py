@@ -9,6 +9,8 @@ from tests.support.accounts.withdrawal import assert_locked_out, sealed, sync_wi
 from tests.support.faults import FaultInjector, Killed
 
 SECONDS = 4
+SECONDS_ONCE_STORED = 3
+"""An interrupted attempt's version is reused, which takes two requests to confirm."""
 SYNCS = 4
 """Two for the revocation, and two to refresh the Secret and test it."""
 
@@ -49,6 +51,7 @@ def revoke_before(account):
 @pytest.mark.parametrize("is_rotating", [False, True], ids=["static", "rotating"])
 @pytest.mark.parametrize("begin", [request, lock_out, store_password, change_password])
 def test_revocation_completes(env, leaver, kind, is_rotating, begin):
+    seconds = SECONDS_ONCE_STORED if begin is store_password else SECONDS
     if kind == "login":
         env.create_ready_login()
     account = Account(env, "reader" if kind == "login" else "")
@@ -56,7 +59,7 @@ def test_revocation_completes(env, leaver, kind, is_rotating, begin):
     begin(account)
 
     for _ in range(SYNCS):
-        sync_with_slow_vault(account, SECONDS)
+        sync_with_slow_vault(account, seconds)
 
     assert account.handled_token() == "leak"
     assert account.condition("Ready").reason == "Ready"
@@ -70,7 +73,7 @@ def test_revocation_searches_no_history(env):
     revoke_before(account)
 
     for _ in range(SYNCS):
-        sync_with_slow_vault(account, SECONDS)
+        sync_with_slow_vault(account, SECONDS_ONCE_STORED)
 
     assert account.handled_token() == "leak"
     assert account.works(account.credentials())

@@ -95,7 +95,7 @@ def sync_with_slow_vault(account, seconds):
     """
     env = account.env
     requests = []
-    exchange = Transport._exchange
+    exchange = Transport._exchange  # noqa: SLF001
 
     def slowly(transport, request, deadline, token):
         response = exchange(transport, request, deadline, token)
@@ -109,7 +109,7 @@ def sync_with_slow_vault(account, seconds):
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Transport, "_exchange", slowly)
-        patch.setattr(env._store, "_checked", Recent())
+        patch.setattr(env._store, "_checked", Recent())  # noqa: SLF001
         env.sync(account.name, kind=account.kind, wrap=wrap)
     env.project()
     return len(requests)
