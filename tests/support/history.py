@@ -10,8 +10,11 @@ from tests.support.docs.pages import ROOT
 from tests.support.missing import require
 
 ROOT_COMMIT = "cb8b202a8dc8d1762036b5942d4049cd439aff6e"
-PREVIOUS = "458ac60e"
+PREVIOUS = "f008b548"
 """The latest release."""
+OLDEST = "458ac60e"
+"""The oldest release that upgrades to this one directly."""
+UPGRADED = (PREVIOUS, OLDEST)
 
 
 def require_commit(commit: str) -> None:

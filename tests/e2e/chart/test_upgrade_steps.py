@@ -6,8 +6,8 @@ import yaml
 from tests.e2e.chart.released import (
     HERE,
     NAMESPACE,
+    OLDEST,
     OURS,
-    PREVIOUS,
     Release,
     run_first_pod,
     sent_token,
@@ -31,13 +31,13 @@ UPGRADE = ("helm", "upgrade", "database-hooks", CHART, *HERE)
 
 @pytest.fixture
 def values(admin, authority, tmp_path):
-    """Install the previous release, and yield the file with its values."""
+    """Install a release that has those values, and yield the file with its values."""
     path = tmp_path / "values.yaml"
     path.write_text(VALUES)
     ca = f"--from-file=postgresql.crt={authority.ca_file}"
     admin.run("kubectl", "create", "namespace", NAMESPACE)
     admin.run("kubectl", "create", "configmap", "database-hooks-ca", ca, *HERE)
-    Release(PREVIOUS, path, authority.ca_file).install(admin)
+    Release(OLDEST, path, authority.ca_file).install(admin)
     run_first_pod(admin)
     yield path
     admin.run("helm", "uninstall", "database-hooks", *HERE)

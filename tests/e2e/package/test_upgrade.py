@@ -1,15 +1,17 @@
-"""pip replaces an installation of the previous release."""
+"""pip replaces an installation of an earlier release."""
+
+import pytest
 
 from hooks import __version__
-from tests.e2e.chart.released import PREVIOUS
 from tests.e2e.package.virtualenv import VirtualEnv
 from tests.support import history
 from tests.support.server.process import ROOT
 
 
-def test_upgrade_from_the_previous_release_keeps_every_command(tmp_path):
+@pytest.mark.parametrize("commit", history.UPGRADED)
+def test_upgrade_keeps_every_command(tmp_path, commit):
     venv = VirtualEnv(tmp_path)
-    url = history.pip_url(PREVIOUS.name)
+    url = history.pip_url(commit)
     venv.pip("install", f"database-hooks[demo] @ {url}")
 
     venv.pip("install", f"{ROOT}[demo]")

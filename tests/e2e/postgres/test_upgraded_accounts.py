@@ -14,17 +14,17 @@ from tests.support.accounts.releases import hooks_of
 from tests.support.accounts.rotation import Account
 from tests.support.docs.access import Leaver
 from tests.support.docs.manual import Manual
-from tests.support.history import PREVIOUS
+from tests.support.history import UPGRADED
 from tests.support.server.process import until
 
 
 class PreviousRelease:
-    """Reconciles the test's Tenant and its login with the code of the previous release."""
+    """Reconciles the test's Tenant and its login with the code of an earlier release."""
 
-    def __init__(self, env, directory):
+    def __init__(self, env, commit, directory):
         self._env = env
         self._directory = directory
-        self._call = hooks_of(env, PREVIOUS, directory)
+        self._call = hooks_of(env, commit, directory)
         self._objects = (
             (TENANTS, "tenant", env.name, env.target),
             (LOGINS, "login", "reader", "reader-login"),
@@ -52,6 +52,9 @@ class PreviousRelease:
     def revoke(self):
         self.annotate(rotate_now="leak")
 
+    def forget(self):
+        self.annotate(rotate_now=None)
+
     def rotate(self):
         self.annotate(rotate_every="5s")
         accounts = Account(self._env), Account(self._env, "reader")
@@ -76,9 +79,13 @@ def state(env):
     return env.query_column(query, env.name), store.read(env.path), store.read(f"{env.path}/reader")
 
 
-@pytest.mark.parametrize("history", ["", "rotate", "rotate revoke", "revoke adopt"])
-def test_upgrade_changes_no_password_or_role_and_ends_no_session(env, tmp_path, history):
-    previous = PreviousRelease(env, tmp_path)
+@pytest.mark.parametrize("commit", UPGRADED)
+@pytest.mark.parametrize(
+    "history",
+    ["", "rotate", "rotate revoke", "revoke adopt", "revoke forget", "revoke forget adopt"],
+)
+def test_upgrade_changes_no_password_or_role_and_ends_no_session(env, tmp_path, commit, history):
+    previous = PreviousRelease(env, commit, tmp_path)
     env.make_tenant()
     env.make_login()
     until(previous.sync)
