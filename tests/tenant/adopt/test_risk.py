@@ -76,6 +76,31 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
     assert adoption.results == safe  # only the registry rows are left
 
 
+def test_password_whose_revocation_has_begun_is_not_at_risk(env):
+    env.create_ready_tenant()
+    env.services().credentials.destroy(env.path)
+    env.annotate(rotate_now="leak")
+    env.sync()
+    ((_, is_at_risk),) = adopt(env).results
+    assert not is_at_risk
+
+
+def test_revocation_under_another_tenant_does_not_hide_the_risk_of_a_login(env):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    env.services().credentials.destroy(f"{env.path}/reader")
+    env.query_column(
+        "UPDATE tenant_registry.login SET kv_path = kv_path || '-other', rotation = %s::jsonb"
+        " WHERE database_name = %s",
+        json.dumps({"revoking": "leak"}),
+        env.name,
+    )
+    env.lose_status()
+    env.edit(loginRole="pg_invalid")
+    _, (_, is_at_risk) = adopt(env).results
+    assert is_at_risk
+
+
 def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
     env.create_ready_tenant()
     env.lose_status()
