@@ -24,7 +24,7 @@ RECONCILING = "Reconciling"
 Pod, see docs/operate/troubleshooting-init-sql.md#the-job-gets-no-pod.
 """
 INVALID_SPEC = "InvalidSpec"
-"""The field or an annotation is invalid."""
+"""The field or an annotation is invalid, or both name one script beside PGO."""
 CONFIG_MAP_MISSING = "ConfigMapMissing"
 """The ConfigMap does not exist. The script runs as soon as it is created."""
 KEY_MISSING = "KeyMissing"

@@ -15,6 +15,7 @@ from hooks.shared import manifests
 from hooks_demo.pods.postgres import MemberServer
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.shipped import crds
+from metalocal.cluster.edits import edit
 from metalocal.cluster.kinds import JOB
 from metalocal.recording import read
 from tests.fixtures.scenarios import CALLS
@@ -100,6 +101,25 @@ def test_annotation_request_applies_once_and_converges_with_pgo(
     assert env.runner.statistics.of(TEAM, HIPPO).get("status") is None
     assert env.hippo()["metadata"]["finalizers"] == [FINALIZER]
     assert env.cluster.get(JOB, TEAM, manifests.name(backup)) == backup
+
+
+@pytest.mark.usefixtures("operator")
+def test_script_that_pgo_has_run_is_not_run_again_for_the_annotation(env, server):
+    requested = env.request_sql(INSERT)
+    env.settle()
+    edit(env.cluster, POSTGRES_CLUSTER, requested, lambda one: _annotations(one).update(ANNOTATED))
+    env.settle()
+    assert env.state().reason == "InvalidSpec"
+    assert env.state().message.endswith("Remove the annotation")
+
+    edit(env.cluster, POSTGRES_CLUSTER, requested, lambda one: _annotations(one).pop(FROM))
+    env.settle()
+    assert env.state().reason == "DeferredToOperator"
+    assert rows(server) == 1
+
+
+def _annotations(cluster):
+    return cluster["metadata"]["annotations"]
 
 
 def test_new_primary_is_chosen_while_deleted_one_still_claims_the_role() -> None:

@@ -20,6 +20,7 @@ from tests.support.initsql.builders import (
     CONFIG,
     NAME,
     NAMESPACE,
+    SQL,
     UID,
     cluster,
     config_map,
@@ -178,6 +179,47 @@ def test_spec_field_is_deferred_to_pgo() -> None:
     )
     repeated = sync(annotated(parent, state=text), pod(), config_map())
     assert repeated == Decoration()
+
+
+SAME_SCRIPT = {"databaseInitSQL": {"name": "seed", "key": "init.sql"}}
+
+
+@pytest.mark.parametrize(
+    ("record", "fix"),
+    [
+        (None, "Remove that field."),
+        ("older", "Remove that field."),
+        ("seed", "Remove the annotation"),
+    ],
+    ids=["not run", "another has run", "run by PGO"],
+)
+def test_script_in_both_field_and_annotation_is_invalid(record, fix):
+    parent = managed(spec=SAME_SCRIPT, status={"databaseInitSQL": record})
+    response = sync(parent, pod(), config_map())
+    assert response.children == ()
+    assert response.annotations[STATE].startswith(f"InvalidSpec: metadata.annotations[{FROM}]: ")
+    assert fix in response.annotations[STATE]
+
+
+@pytest.mark.parametrize("other", [{"name": "other"}, {"key": "other.sql"}], ids=["name", "key"])
+def test_field_may_name_another_script_than_the_annotation(other):
+    parent = managed(spec=merged(SAME_SCRIPT, {"databaseInitSQL": other}))
+    response = sync(parent, pod(), config_map())
+    assert response.children == FIRST.children
+
+
+@pytest.mark.parametrize("sql", [SQL, "SELECT 2;"], ids=["unchanged", "changed"])
+def test_applied_cluster_keeps_its_state_if_the_field_names_its_script(sql):
+    observed = (pod(), config_map(sql), DONE)
+    with_field = sync(annotated(managed(spec=SAME_SCRIPT), record="seed"), *observed)
+    without_field = sync(annotated(managed(), record="seed"), *observed)
+    assert with_field == without_field
+    assert with_field.annotations[STATE].startswith("Applied: ")
+
+
+def test_job_that_completed_before_the_field_was_added_is_recorded():
+    response = sync(managed(spec=SAME_SCRIPT), pod(), config_map(), DONE)
+    assert response.annotations == {RECORD: "seed", STATE: "Applied: the SQL was applied"}
 
 
 def test_sql_changed_after_success_is_reported_and_not_run() -> None:

@@ -203,11 +203,10 @@ def test_spec_field_is_left_to_operator_which_ignores_errors(rhino):
     assert set(rhino.query("SELECT client FROM run")) == {"psql"}
 
 
-def test_both_controllers_run_script_with_spec_field_and_annotation(rhino):
+def test_script_in_both_spec_field_and_annotation_is_not_run_again(rhino):
     rhino.request(record("field", "rhino"))
-    rhino.await_state("Applied")
+    rhino.await_state("InvalidSpec")
 
-    *by_operator, by_job = rhino.query("SELECT client FROM run ORDER BY id")
-    assert set(by_operator) == {"psql"}
-    assert by_job == f"init-sql-{manifests.uid(rhino.get())}"
+    assert rhino.state().endswith("Remove the annotation")
+    assert set(rhino.query("SELECT client FROM run")) == {"psql"}
     assert rhino.get()["status"]["databaseInitSQL"] == "rhino-init-sql"
