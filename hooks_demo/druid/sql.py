@@ -16,8 +16,9 @@ from hooks_demo.druid.responses import Document, ErrorResponse, exception, json_
 from hooks_demo.druid.tasks import SQL, SimulatedTask, Tasks
 from metalocal.http_server import Response
 
+_COMMENT = r"(?:--|//)[^\r\n]*|/\*.*?\*/"
 _PREAMBLE = re.compile(
-    r"\s+|--[^\n]*|/\*.*?\*/|SET\b(?:[^';]|'[^']*')*;", re.DOTALL | re.IGNORECASE
+    rf"""\s+|{_COMMENT}|SET\b(?:{_COMMENT}|'[^']*'|"[^"]*"|[^'";])*+;""", re.DOTALL | re.IGNORECASE
 )
 _TARGET = re.compile(r'(INSERT|REPLACE)\s+INTO\s+("(?:[^"]|"")+"|\w+)', re.IGNORECASE)
 _EXPORT = re.compile(r"(?:INSERT|REPLACE)\s+INTO\s+EXTERN\s*\(", re.IGNORECASE)

@@ -231,8 +231,13 @@ def test_whole_message_is_masked_above_secret_limit() -> None:
 
 @pytest.mark.parametrize(
     ("type_", "head", "filler"),
-    [("sql", "SET a = ", "b"), ("sql", "SET a = ", "''"), ("native-batch", "", "\n")],
-    ids=["unterminated SET", "quotes in SET", "blank lines and a typo"],
+    [
+        ("sql", "SET a = ", "b"),
+        ("sql", "SET a = ", "''"),
+        ("sql", "SET a = ", "/* "),
+        ("native-batch", "", "\n"),
+    ],
+    ids=["unterminated SET", "quotes in SET", "comments in SET", "blank lines and a typo"],
 )
 def test_large_spec_needs_memory_in_proportion(type_, head, filler):
     text = head + filler * (300_000 // len(filler)) + "{typo"

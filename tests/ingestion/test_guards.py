@@ -27,6 +27,7 @@ def native(type_="index", *, drop=True, **sections):
     {
         "replace": (sql(), sql(context=FAILS)),
         "after a comment": (sql("-- a\nreplace"), sql("-- a\nreplace", context=FAILS)),
+        "after //": (sql("// a\rreplace"), sql("// a\rreplace", context=FAILS)),
         "other key": (sql(context={"a": 1}), sql(context={"a": 1, **FAILS})),
         "null key": (sql(context={"failOnEmptyInsert": None}), sql(context=FAILS)),
         "null context": (sql(context=None), sql(context=FAILS)),
