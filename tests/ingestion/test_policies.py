@@ -340,12 +340,91 @@ def test_rules_set_in_druid_stay_after_a_write_that_never_arrived(env):
     ("sent", "kept"),
     {"retries": ([1, *[2] * 9], [1, 2]), "more than the CRD allows": (range(9), range(1, 9))},
 )
-def test_status_keeps_the_latest_distinct_unconfirmed_rules(sent, kept):
+def test_status_keeps_the_latest_distinct_unconfirmed_writes_of_each_kind(sent, kept):
     applied = Applied()
     for days in sent:
-        applied = applied.record_unconfirmed([{"period": f"P{days}D"}])
-    expected = [{"rules": [{"period": f"P{days}D"}]} for days in kept]
-    assert applied.to_status()["unconfirmed"] == expected
+        applied = applied.record_unconfirmed("rules", [{"period": f"P{days}D"}])
+        applied = applied.record_unconfirmed("compaction", {"taskPriority": days})
+        applied = Applied.of({"applied": applied.to_status()})
+    assert applied.to_status() == {
+        "rules": "unconfirmed",
+        "compaction": "unconfirmed",
+        "unconfirmed": [{"rules": [{"period": f"P{days}D"}]} for days in kept],
+        "unconfirmedCompaction": [{"compaction": {"taskPriority": days}} for days in kept],
+    }
+
+
+def write_compaction(env, config, **fault):
+    """Edit the compaction config, and let its write fail."""
+    env.druid.faults.append(Fault("POST", "/compaction", **fault))
+    env.edit(ingestion={"compaction": config})
+    env.sync()
+
+
+def compaction_offsets(env):
+    return [one["skipOffsetFromLatest"] for one in env.druid.coordinator.compaction.values()]
+
+
+@rows(
+    ("before", "after", "expected"),
+    {
+        "reverted": (BOTH["compaction"], BOTH["compaction"], ["P1D"]),
+        "removed": (BOTH["compaction"], None, []),
+        "first": (None, None, []),
+    },
+)
+@rows("status", {"no response": None, "timeout of a proxy": 504})
+def test_withdrawn_compaction_does_not_stay_after_a_lost_response(
+    env, before, after, expected, status
+):
+    finish(env, "load", {"compaction": before} if before else {})
+    write_compaction(env, OTHER["compaction"], processed=True, status=status)
+    assert compaction_offsets(env) == ["P9D"]
+    env.edit(ingestion={"compaction": after})
+    env.settle()
+    assert compaction_offsets(env) == expected
+    assert env.condition() == READY
+    assert "unconfirmedCompaction" not in env.status().get("applied", {})
+
+
+def test_deletion_removes_compaction_whose_response_was_lost(env):
+    finish(env, "load", {})
+    write_compaction(env, OTHER["compaction"], processed=True)
+    env.delete()
+    env.settle()
+    assert env.parents == {}
+    assert compaction_offsets(env) == []
+
+
+def test_unconfirmed_compaction_is_masked_and_written_again(env):
+    env.hidden.add("s3cr3t-value")
+    finish(env, "load", {})
+    write_compaction(env, {"taskContext": {"password": "s3cr3t-value"}})
+    assert env.condition() == ("False", "SubmissionFailed")
+    env.wait(5)
+    env.settle()
+    assert list(env.druid.coordinator.compaction) == [DOCKS]
+    assert env.condition() == READY
+
+
+@rows(
+    ("status", "offset"),
+    {
+        "forbidden": (403, "P9D"),
+        "rate limit": (429, "P9D"),
+        "server error": (500, "P9D"),
+        "no leader": (503, "P9D"),
+        "other config, and the write never arrived": (504, "P3D"),
+    },
+)
+def test_compaction_set_in_druid_stays_after_a_failed_write(env, status, offset):
+    env.druid.coordinator.compaction[DOCKS] = {"dataSource": DOCKS, "skipOffsetFromLatest": offset}
+    finish(env, "load", {})
+    write_compaction(env, OTHER["compaction"], status=status)
+    env.edit(ingestion=NEITHER)
+    env.settle()
+    assert compaction_offsets(env) == [offset]
+    assert env.condition() == READY
 
 
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:

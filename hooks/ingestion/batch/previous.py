@@ -15,7 +15,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.clients.druid.values import DruidUnavailable, Task
+from hooks.clients.druid.values import Declined, DruidUnavailable, Task
 from hooks.core.errors import Denied, EffectError, Unavailable
 from hooks.ingestion import transitions
 from hooks.ingestion.batch import rows
@@ -48,7 +48,8 @@ def check(run: Run, facts: Facts, druid: Cluster) -> Run:
     try:
         return _search(run, facts, facts.cluster_created, druid)
     except Unavailable as error:
-        if type(error) is DruidUnavailable and not error.fix:  # a long history always times out
+        may_be_timeout = isinstance(error, DruidUnavailable) and not isinstance(error, Declined)
+        if may_be_timeout and not error.fix:  # a long history always times out
             error.fix = f"If only the search for an earlier task fails, see {_WAITING_PAGE}"
         raise
     except EffectError as error:

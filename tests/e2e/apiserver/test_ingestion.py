@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from hooks.shared import manifests
-from hooks_demo.druid.server import DruidServer
+from hooks_demo.druid.server import DruidServer, Fault
 from tests.e2e.apiserver.ingestions import druid, sample, sql_from_config_map, submitted
 from tests.e2e.apiserver.refusals import refusals, rules
 from tests.support.cluster.operation import Operation
@@ -131,3 +131,22 @@ def test_shared_compaction_is_removed_with_last_ingestion(operation: Operation) 
                 "delete", "druidin", name, "-n", "sharing", "--timeout=60s"
             )
             assert len(server.coordinator.compaction) == configs
+
+
+def test_status_stores_the_unconfirmed_writes_of_rules_and_compaction(operation):
+    rules = [{"type": "loadByPeriod", "period": "P1M", "tieredReplicants": {"hot": 1}}]
+    compaction = {"tuningConfig": {"partitionsSpec": {"type": "dynamic"}}}
+    with druid(operation, "unconfirmed", seconds=0.2) as server:
+        server.faults.append(Fault("POST", "/rules/", status=504, times=99))
+        server.faults.append(Fault("POST", "/compaction", status=504, times=99, processed=True))
+        wanted = sample("native-batch") | {"metadata": {"name": "load", "namespace": "unconfirmed"}}
+        wanted["spec"]["ingestion"] |= {"rules": rules, "compaction": compaction}
+        applied = submitted(operation, wanted)["status"]["applied"]
+        assert applied["unconfirmed"] == [{"rules": rules}]
+        assert applied["unconfirmedCompaction"] == [{"compaction": compaction}]
+        assert len(server.coordinator.compaction) == 1
+
+        operation.administrator.kubectl(
+            "delete", "druidin/load", "-n", "unconfirmed", "--timeout=60s"
+        )
+        assert server.coordinator.compaction == {}

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
+from hooks.clients.druid.transport import Transport
 from hooks.ingestion.policies.equivalence import difference
 from tests.support.druid.contract import ADMIN
 from tests.support.druid.real import users
@@ -169,6 +171,29 @@ def test_conflicting_policies_report_drift_without_flapping(
     assert "DruidIngestion april" in env.message(name="may")
     assert rule_types(server, datasource) == ["loadForever"]
     assert compaction_offsets(server, datasource) == ["P2D"]
+
+
+def test_removed_compaction_does_not_stay_after_a_lost_response(
+    create, env, server, datasource, monkeypatch
+):
+    create("load")
+    env.until("TaskSucceeded")
+    send = Transport.send
+
+    def lose_response(transport, router, call, seconds):
+        response = send(transport, router, call, seconds)
+        is_written = call.method == "POST" and response.status == 200
+        return replace(response, status=504) if is_written else response
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Transport, "send", lose_response)
+        env.edit(ingestion={"compaction": COMPACTION})
+        env.sync()
+    assert compaction_offsets(server, datasource) == ["P2D"]
+
+    env.edit(ingestion={"compaction": None})
+    env.until("TaskSucceeded")
+    assert compaction_offsets(server, datasource) == []
 
 
 def test_documented_permissions_are_sufficient(
