@@ -55,7 +55,8 @@ class Run:
         hash: the digest of the content; empty if another controller submitted different content.
         type, cluster, datasource: the target of the submission.
         submitted_at: when the run was recorded, or last submitted to undo drift.
-        ended_at: when it was first observed as finished or missing.
+        ended_at: when it was first observed as finished or missing; if it is held, its task as
+            failed.
         stopping_at: when Druid was asked to stop it.
         error: Druid's message, without secrets.
         warning: a problem that did not prevent the submission.
@@ -174,6 +175,15 @@ def current(runs: Sequence[Run], spec: Spec) -> Run | None:
         if run.accepted:
             return None
     return None
+
+
+def has_hold_expired(run: Run, now: datetime) -> bool:
+    """Return whether the task that holds a run has been reported as failed for long enough.
+
+    While the Overlord restarts, a task can briefly appear as FAILED.
+    """
+    has_failed = run.state == "Held" and bool(run.ended_at)
+    return has_failed and seconds_since(run.ended_at, now) >= VISIBILITY_SECONDS
 
 
 def retry_in(run: Run, spec: Spec, now: datetime) -> float | None:

@@ -17,6 +17,7 @@ No other module changes a run's state. A new run is Submitting; None means that 
 | Transition                  | From                       | To                                    |
 |-----------------------------|----------------------------|---------------------------------------|
 | held                        | Submitting                 | Held                                  |
+| holding_task_read           | Held                       | Held                                  |
 | adopted                     | Submitting, Held           | Submitting, until its task is read    |
 | accepted                    | Submitting, Running, Lost  | Running                               |
 | superseded                  | Submitting                 | Running, as an obsolete run           |
@@ -103,6 +104,16 @@ def stop_requested(run: Run, now: datetime) -> Run:
 
 
 # After a read of a task
+
+
+def holding_task_read(run: Run, task: Task | None, now: datetime) -> Run:
+    """Return a held run with the time since which its task is FAILED, if it is.
+
+    A task that Druid has forgotten may have succeeded.
+    """
+    has_failed = task is not None and task.state == "FAILED"
+    since = run.ended_at or format_time(now)
+    return replace(run, ended_at=since if has_failed else "")
 
 
 def task_listed(run: Run, task: Task, now: datetime, *, rows: Manifest | None, error: str) -> Run:

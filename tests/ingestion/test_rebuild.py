@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import pytest
@@ -14,6 +15,7 @@ from hooks_demo.shipped import crds
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.shell import Shell
+from tests.support.druid.builders import spec
 from tests.support.druid.environment import BATCH, NAMESPACE, SQL, edited
 from tests.support.tables import rows
 
@@ -128,6 +130,51 @@ def test_recreated_object_is_held_in_the_same_cluster(env, batch):
     recreate(env, *batch)
     assert env.condition() == HELD
     assert "would append its rows again" in env.message()
+    assert len(env.runs) == 1
+
+
+OWN = {"type": "druid", "dataSource": "bike_dock_events", "interval": "2026/2027"}
+OTHER = OWN | {"dataSource": "staging"}
+FILES = {"type": "local", "baseDir": "docks/", "filter": "*.json"}
+
+
+def combining(*delegates):
+    return {"type": "combining", "delegates": list(delegates)}
+
+
+def reading(source):
+    return edited(BATCH, "spec", "ioConfig", "inputSource", value=source)
+
+
+@rows(
+    ("source", "expected"),
+    {
+        "own rows and files": (combining(OWN, FILES), True),
+        "own rows and another datasource": (combining(OTHER, OWN), True),
+        "nested": (combining(combining(OWN, FILES)), True),
+        "reindexing": (OWN, False),
+        "only own rows": (combining(OWN, combining(OWN | {"interval": "2025/2026"})), False),
+        "only other rows": (combining(OTHER, FILES), False),
+        "malformed delegate": (combining(OWN, "files"), False),
+        "malformed list": ({"type": "combining", "delegates": 1}, False),
+    },
+)
+def test_batch_appends_if_it_combines_its_own_rows_with_others(source, expected):
+    assert spec("native-batch", reading(source)).appends is expected
+
+
+@rows(
+    ("text", "type_"),
+    {
+        "combining": (reading(combining(OWN, FILES)), "native-batch"),
+        "after a comment": (json.dumps({"query": "// a\r" + json.loads(INSERT)["query"]}), "sql"),
+    },
+)
+def test_less_obvious_append_is_held_too(env, text, type_):
+    env.start(text, type_)
+    env.succeed()
+    recreate(env, text, type_)
+    assert env.condition() == HELD
     assert len(env.runs) == 1
 
 
@@ -272,6 +319,126 @@ def test_failed_task_does_not_hold_the_batch(env):
     assert env.condition() == RUNNING
 
 
+def hold_by_running_task(env, text=APPEND):
+    """Rebuild the cluster while a batch runs, and return the ID of the task that then holds it."""
+    env.start(text)
+    env.wait(60)
+    env.rebuild_cluster()
+    env.settle()
+    return env.task()
+
+
+def sync_after(env, seconds):
+    env.wait(seconds)
+    env.sync()
+
+
+@rows("text", {"append": APPEND, "replacement": BATCH})
+def test_hold_ends_two_minutes_after_its_task_has_failed(env, text):
+    env.druid.tasks.fail(hold_by_running_task(env, text), "No worker")
+    sync_after(env, 3600)
+    sync_after(env, 119)
+    assert env.condition() == HELD
+    env.wait(1)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert len(env.runs) == 2
+
+
+def test_task_that_briefly_appears_as_failed_keeps_the_hold(env):
+    task = env.druid.tasks[hold_by_running_task(env)]
+    for state in ("FAILED", "RUNNING", "FAILED", "SUCCESS"):
+        task.state = state
+        sync_after(env, 120)
+        assert env.condition() == HELD
+
+
+def test_failed_task_that_druid_then_forgets_keeps_the_hold(env):
+    first = hold_by_running_task(env)
+    env.druid.tasks.fail(first, "No worker")
+    env.sync()
+    env.druid.tasks.forget(first)
+    sync_after(env, 120)
+    assert env.condition() == HELD
+
+
+def test_older_task_takes_over_the_hold_of_a_failed_one(env):
+    env.start(BATCH)
+    env.succeed()
+    env.wait(60)
+    recreate(env, BATCH)
+    first, second = env.runs
+    env.wait(60)
+    env.rebuild_cluster()
+    env.settle()
+    assert f"adopt-id={second}" in env.message()
+
+    env.druid.tasks.fail(second, "No worker")
+    env.sync()
+    sync_after(env, 120)
+    assert env.condition() == HELD
+    assert f"adopt-id={first}" in env.message()
+
+
+def test_held_batch_reads_its_task_and_writes_nothing(env):
+    first = run_and_rebuild(env)
+    env.settle()
+    writes = env.writes
+    requests = env.requests_of(lambda: sync_after(env, 600))
+    assert len(requests) == 2
+    assert first in requests[-1]
+    assert env.writes == writes
+
+
+def test_unreadable_task_keeps_the_hold(env):
+    run_and_rebuild(env)
+    env.settle()
+    env.druid.faults.append(Fault("GET", env.task(), status=403, times=99))
+    env.sync()
+    sync_after(env, 120)
+    assert env.condition() == HELD
+
+
+@rows("status", {"forbidden": 403, "not forwarded": 404})
+def test_append_searches_again_after_a_refusal(env, status):
+    first = run_and_rebuild(env)
+    env.druid.faults.append(Fault("GET", "/tasks", status=status))
+    env.settle()
+    assert env.condition() == HELD
+    assert env.message("Accepted") == "the spec is valid"
+    assert env.runs == [first]
+
+
+def test_rejected_append_searches_again_before_its_next_submission(env):
+    first = run_and_rebuild(env)
+    env.druid.faults.append(Fault("GET", "/tasks", status=403, times=2))
+    env.druid.faults.append(Fault("POST", "/task", status=400))
+    env.settle()
+    assert env.condition() == ("False", "SubmissionFailed")
+    sync_after(env, 60)
+    assert env.condition() == HELD
+    assert env.runs == [first]
+
+
+@rows(("refusals", "note"), {"once": (1, "the spec is valid"), "always": (99, UNCHECKED)})
+def test_new_append_is_submitted_with_a_note_only_if_both_searches_are_refused(env, refusals, note):
+    env.druid.faults.append(Fault("GET", "/tasks", status=403, times=refusals))
+    env.make(APPEND)
+    env.sync()
+    env.sync()
+    assert env.condition() == RUNNING
+    assert env.message("Accepted").startswith(note)
+
+
+def test_suspended_append_does_not_search_again(env):
+    env.druid.faults.append(Fault("GET", "/tasks", status=403, times=99))
+    env.make(APPEND)
+    env.sync()
+    env.edit(suspend=True)
+    requests = env.requests_of(env.settle)
+    assert "GET /druid/indexer/v1/tasks" not in requests
+
+
 def test_task_of_another_name_does_not_hold_the_batch(env):
     env.start(APPEND, name="load-2")
     env.rebuild_cluster()
@@ -322,7 +489,7 @@ def test_edit_of_an_unconfirmed_run_is_held_too(env):
 
 
 def test_batch_is_submitted_with_a_warning_if_the_listing_is_too_large(env):
-    env.druid.faults.append(Fault("GET", "/tasks", status=200, body=f"[{' ' * 2**21}]"))
+    env.druid.faults.append(Fault("GET", "/tasks", times=2, status=200, body=f"[{' ' * 2**21}]"))
     env.start(APPEND)
     env.succeed()
     assert env.message("Accepted").startswith(UNCHECKED)

@@ -56,6 +56,19 @@ def check(run: Run, facts: Facts, druid: Cluster) -> Run:
         return _unchecked(run, str(error))
 
 
+def check_again(run: Run, facts: Facts, druid: Cluster) -> Run:
+    """Repeat the check of an append that was recorded unchecked, and is about to be submitted.
+
+    It does not wait for a search that stays refused, because a gateway may never serve the list.
+
+    Raises:
+        Unavailable: the search failed, and may succeed later.
+    """
+    if not run.warning or not facts.desired.appends or facts.is_batch_suspended:
+        return run
+    return check(replace(run, warning=""), facts, druid)
+
+
 def _recorded_run(facts: Facts) -> Run | None:
     """Return an own run in the status that ingested this content; Druid may have purged it."""
     for run in facts.runs:
