@@ -90,7 +90,7 @@ def test_schedule_is_guarded_without_drift(env):
     assert supervisor.spec["spec"]["context"]["failOnEmptyInsert"] is True
     assert env.condition() == ("True", "SupervisorRunning")
 
-    del supervisor.spec["spec"]["context"]["failOnEmptyInsert"]
+    supervisor.spec["spec"]["context"]["failOnEmptyInsert"] = False
     env.edit(drift="Restore")
     env.settle()
     assert env.condition() == ("True", "SupervisorRunning")

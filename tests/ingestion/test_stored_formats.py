@@ -21,6 +21,9 @@ STORED = {
     for file in sorted(FOLDER.glob("*.json"))
     for name, entry in json.loads(file.read_text()).items()
 }
+UNGUARDED = "458ac60e: schedule, running"
+"""The only object for which an upgrade writes to Druid."""
+UNCHANGED = [name for name in STORED if name != UNGUARDED]
 
 
 def load_stored(env: IngestionEnvironment, name: str) -> dict[str, Any]:
@@ -51,7 +54,7 @@ def restarts(env: IngestionEnvironment) -> list[int]:
     return [one.restarts for one in env.druid.supervisors.values()]
 
 
-@pytest.mark.parametrize("name", [name for name in STORED if "written down" not in name])
+@pytest.mark.parametrize("name", [name for name in UNCHANGED if "written down" not in name])
 def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, name: str) -> None:
     before = load_stored(env, name)
     restarted = restarts(env)
@@ -67,7 +70,7 @@ def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, n
     }
 
 
-@pytest.mark.parametrize("name", [name for name in STORED if name.startswith("458ac60e")])
+@pytest.mark.parametrize("name", [name for name in UNCHANGED if name.startswith("458ac60e")])
 def test_upgrade_from_0_10_9_writes_nothing_to_druid(env, name):
     load_stored(env, name)
     env.edit(drift="Restore")  # so that a finished batch is evaluated again
@@ -76,7 +79,18 @@ def test_upgrade_from_0_10_9_writes_nothing_to_druid(env, name):
     assert env.condition().status == "True"
 
 
-@pytest.mark.parametrize("name", STORED)
+def test_upgrade_from_0_10_9_adds_the_guard_to_a_schedule_once(env):
+    before = load_stored(env, UNGUARDED)
+    requests = env.requests_of(env.settle)
+    (supervisor,) = env.druid.supervisors.values()
+    assert supervisor.spec["spec"]["context"]["failOnEmptyInsert"] is True
+    writes = [one for one in requests if not one.startswith("GET")]
+    assert writes == ["POST /druid/indexer/v1/supervisor"]
+    assert env.status()["history"] == before["history"]
+    assert env.condition() == ("True", "SupervisorRunning")
+
+
+@pytest.mark.parametrize("name", UNCHANGED)
 def test_retry_policy_edit_after_upgrade_reruns_nothing(
     env: IngestionEnvironment, name: str
 ) -> None:

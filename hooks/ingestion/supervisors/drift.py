@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from hooks.clients.druid.values import Document
+from hooks.ingestion import guards
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy import first_release
 from hooks.ingestion.runs import Run
@@ -28,10 +29,13 @@ def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     specified = {
         key: value for key, value in document.items() if key not in ("suspended", "context")
     }
-    projected = _projected(copy, specified, autoscaled=_is_autoscaled(document))
-    actual_hash = digest(canonical(projected))
-    if first_release.is_digest_of(run.copy_hash or actual_hash, projected, current=actual_hash):
-        return facts.with_run(run, replace(run, copy_hash=actual_hash))
+    # The guard may have been added since, where the ingestion spec has a null.
+    versions = (copy, guards.without_guard(copy)) if guards.is_needed(document) else (copy,)
+    for version in versions:
+        projected = _projected(version, specified, autoscaled=_is_autoscaled(document))
+        actual_hash = digest(canonical(projected))
+        if first_release.is_digest_of(run.copy_hash or actual_hash, projected, current=actual_hash):
+            return facts.with_run(run, replace(run, copy_hash=actual_hash))
     return replace(facts, drift=_CAUSES)
 
 

@@ -63,6 +63,42 @@ def test_scheduled_batch_is_created_suspended_resumed_and_deleted(
     env.until_gone()
 
 
+@pytest.mark.parametrize("suspend", [False, True], ids=["running", "suspended"])
+def test_schedule_gets_its_guard_and_keeps_its_secrets_and_console_edits(
+    env, server, datasource, suspend
+):
+    source = {"type": "http", "uris": [server.url], "httpAuthenticationPassword": "in-the-query"}
+    query = specs.replace(datasource, source=source)
+    query["context"]["password"] = "in-the-context"
+    query["parameters"] = [{"type": "VARCHAR", "value": "in-a-parameter"}]
+    schedule = {
+        "type": "scheduled_batch",
+        "schedulerConfig": {"type": "unix", "schedule": "15 2 * * *"},
+        "dataSource": datasource,
+        "spec": query,
+    }
+    env.make(schedule, "supervisor", suspend=suspend)
+    before = env.until("Suspended" if suspend else "SupervisorRunning")
+    path = f"/druid/indexer/v1/supervisor/{before['taskId']}"
+    unguarded = server.call("GET", path)
+    del unguarded["spec"]["context"]["failOnEmptyInsert"]
+    unguarded["spec"]["context"]["sqlTimeZone"] = "Asia/Tokyo"
+    server.call("POST", "/druid/indexer/v1/supervisor", unguarded)
+    versions = len(server.call("GET", f"{path}/history"))
+
+    env.sync()
+    env.sync()
+
+    copy = server.call("GET", path)
+    assert copy["spec"]["context"].pop("failOnEmptyInsert", None) is True
+    assert copy == unguarded
+    assert copy["spec"]["query"] == query["query"]
+    assert copy["spec"]["parameters"] == query["parameters"]
+    assert copy["spec"]["context"]["password"] == "in-the-context"
+    assert len(server.call("GET", f"{path}/history")) == versions + 1
+    assert env.status()["conditions"] == before["conditions"]
+
+
 def test_disabled_compaction_supervisor_is_reported_unhealthy(
     env: RealIngestionEnvironment, datasource: str
 ) -> None:
