@@ -8,7 +8,15 @@ import json
 import pytest
 
 from hooks_demo.druid.server import Behaviour, Fault
-from tests.support.druid.environment import BATCH, KAFKA, A, IngestionEnvironment, batch, edited
+from tests.support.druid.environment import (
+    BATCH,
+    KAFKA,
+    SQL,
+    A,
+    IngestionEnvironment,
+    batch,
+    edited,
+)
 from tests.support.druid.errors import FULL, TRANSIENT, uncaught
 
 CLICKS = "checkout_clicks"
@@ -202,3 +210,20 @@ def test_json_with_leading_comment_is_not_reported_as_yaml(
     assert "comments" in env.message()
     env.start("# daily\ntype: index", type_)
     assert "YAML" in env.message()
+
+
+@pytest.mark.parametrize(
+    ("text", "type_", "has_keys"),
+    [(SQL, "sql", True), (BATCH, "native-batch", False)],
+    ids=["sql", "native"],
+)
+def test_only_forbidden_sql_names_the_context_keys(env, text, type_, has_keys):
+    env.druid.faults.append(Fault("POST", "/task", status=403, times=99))
+    env.start(text, type_)
+    assert env.condition() == ("False", "Forbidden")
+    assert "DATASOURCE WRITE" in env.message()
+    cause = (
+        "QUERY_CONTEXT WRITE for one of them. The controller adds druid.apache.org/ingestion,"
+        " druid.apache.org/namespace-uid and failOnEmptyInsert"
+    )
+    assert (cause in env.message()) is has_keys
