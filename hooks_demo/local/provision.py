@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from copy import deepcopy
 
+from hooks.account.server import HANDLED_ROTATE_NOW
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.options import PREFIX, Options
 from hooks.login.spec import LoginOptions
@@ -62,6 +63,9 @@ def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool
         new["spec"]["access"] = "ReadOnly"  # the previous list is not recorded
     if secret_name := lookup(status, "credential", "secretRef", "name"):
         new["spec"].setdefault("credential", {})["secretName"] = secret_name
+    if token := status.get(HANDLED_ROTATE_NOW):
+        # A registry that lacks it counts as restored, and the call would revoke again.
+        new["status"] = {HANDLED_ROTATE_NOW: token}
     if has_history:
         _remove_invalid_annotations(new)
         _state_whole_schemas(new)
