@@ -30,4 +30,4 @@ def test_advised_statements_are_those_of_the_guide():
 
 def test_own_value_of_the_superuser_is_not_overwritten():
     operation = Operation(PGO, frozenset({"search_path", "default_transaction_read_only"}))
-    assert commands_in(operation.exposure) == ["ALTER ROLE postgres SET role = none"]
+    assert commands_in(operation.exposure) == ['ALTER ROLE "postgres" SET role = none']

@@ -8,6 +8,7 @@ from hooks.core.operators import PGO, Operation
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import INSTANCES
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import FRESH, NOTHING, OBSERVED_SERVER, READY, ROW, evaluate, facts
 from tests.support.docs.advice import commands_in
 from tests.support.postgres.fixtures import programs_of
@@ -44,13 +45,35 @@ def test_new_tenant_waits_for_the_statements_and_an_existing_one_stays_ready(env
     assert env.reason(existing) == "Ready"
     assert env.reason() == "InstanceNotReady"
     assert env.resources() == {"PostgreSQLTenant"}
-    assert message.count("ALTER ROLE postgres SET") == 3
+    assert message.count('ALTER ROLE "postgres" SET') == 3
     assert commands_in(warning(env)) == commands_in(message)
 
     env.as_superuser(*commands_in(message))
     env.settle()
     assert env.reason() == "Ready"
     assert warning(env) == ""
+
+
+def test_statements_name_the_superuser_of_a_fork(openbao, authority, tmp_path):
+    with (
+        PostgresServer.start(tmp_path / "fork", authority) as server,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
+    ):
+        server.sql("CREATE ROLE renamer SUPERUSER")
+        server.sql('SET SESSION AUTHORIZATION renamer; ALTER ROLE postgres RENAME TO "Fork-Admin"')
+        server.superuser = replace(server.superuser, name="Fork-Admin")
+        imitate_pgo(server)
+        env.make_instance()
+        env.make_tenant()
+        env.settle()
+        waiting = env.status()
+
+        server.sql(*commands_in(waiting.message))
+        env.settle()
+
+        assert waiting.reason == "InstanceNotReady"
+        assert env.reason() == "Ready"
+        assert warning(env) == ""
 
 
 @rows(

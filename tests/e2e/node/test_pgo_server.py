@@ -71,8 +71,8 @@ def test_database_is_created_only_after_the_three_statements(reader):
     admin.kubectl("hooks", "sync", "pgtenant/orders", "-n", TEAM)
     waiting = manifests.condition(admin.get("pgtenant/billing", "-n", TEAM), "Ready")
     warning = manifests.condition(admin.get("pginstance/shared"), "Warning")
-    assert waiting["message"].count("ALTER ROLE postgres SET") == 3
-    assert warning["message"].count("ALTER ROLE postgres SET") == 3
+    assert waiting["message"].count('ALTER ROLE "postgres" SET') == 3
+    assert warning["message"].count('ALTER ROLE "postgres" SET') == 3
     assert admin.kubectl(*psql, databases).split() == []
 
     reader.follow(KEEP_OUT)
