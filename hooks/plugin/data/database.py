@@ -192,6 +192,11 @@ class Database:
 
 def read(workspace: Workspace, encoding: str = "UTF8") -> Database:
     """Describe the database, with its names in this encoding."""
-    script = 'PGCLIENTENCODING=$1 psql -wXqAt -v ON_ERROR_STOP=1 -c "$2" -c "$3"'
-    text = workspace.read(script, encoding, SESSION, _DESCRIBE, problem="cannot read the database")
+    text = query(workspace, _DESCRIBE, encoding, problem="cannot read the database")
     return Database(**json.loads(charset.received(text, encoding)))
+
+
+def query(workspace: Workspace, statement: str, encoding: str = "UTF8", *, problem: str) -> str:
+    """Return the rows of a statement as psql prints them, or raise Failure."""
+    script = 'PGCLIENTENCODING=$1 psql -wXqAt -v ON_ERROR_STOP=1 -c "$2" -c "$3"'
+    return workspace.read(script, encoding, SESSION, statement, problem=problem)

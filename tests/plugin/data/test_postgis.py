@@ -27,8 +27,9 @@ def shared_env(request, openbao, authority, tmp_path_factory):
 def test_dump_restores_into_a_tenant_with_the_same_list(team, env, extensions):
     team.create(team.source, extensions=extensions)
     env.as_owner(CREATE_PLACES)
-    team.dump()
+    dumped = team.dump()
     team.create(team.target, extensions=extensions)
     ended = team.restore()
+    assert dumped.returncode == 0, dumped.stderr
     assert ended.returncode == 0, ended.stderr
     assert team.rows("SELECT zip FROM public.places") == [("02109",)]

@@ -7,6 +7,7 @@ import pytest
 from hooks.core import advice
 from hooks.plugin.data.psql import reads_input
 from tests.support.docs.pages import commands
+from tests.support.postgres.extensions import CREATE_ALL
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres_versions import OLDEST
 from tests.support.workspace import exported
@@ -154,3 +155,12 @@ def test_dump_of_a_newer_server_advises_another_image(team):
 )
 def test_stdin_is_read_only_if_psql_needs_it(words, expected):
     assert reads_input(words) is expected
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+@pytest.mark.usefixtures("psql")
+def test_dump_needs_no_flag_for_the_extensions_that_postgresql_ships(team):
+    team.env.as_superuser(CREATE_ALL, database=team.source)
+    ended = team.dump()
+    assert ended.returncode == 0, ended.stderr

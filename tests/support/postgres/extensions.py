@@ -14,6 +14,31 @@ CREATE_PLACES = """
     CREATE TABLE places AS
     SELECT ST_Point(1, 2), (normalize_address('1 Main Street, Boston, MA 02109')).zip
 """
+CREATE_ALL = """
+    DO $$ DECLARE extension text; BEGIN
+        FOR extension IN SELECT name FROM pg_available_extensions LOOP
+            EXECUTE format('CREATE EXTENSION IF NOT EXISTS %I CASCADE', extension);
+        END LOOP;
+    END $$
+"""
+MEMBER_TABLES = {
+    "pgmq.control": "default_version = '1' \n superuser = false",
+    "pgmq--1.sql": "",
+    "jobs.control": "default_version = '1' \n superuser = false",
+    "jobs--1.sql": "CREATE TABLE registered (id int PRIMARY KEY);"
+    " SELECT pg_extension_config_dump('registered', '')",
+}
+"""The files of extensions to which tests add tables. No package ships pgmq."""
+
+
+def member(extension, table, rows=1):
+    """Return the statements that create a table as pgmq creates a queue."""
+    return f"""
+        CREATE EXTENSION IF NOT EXISTS {extension};
+        CREATE TABLE {table} (id int PRIMARY KEY);
+        INSERT INTO {table} SELECT generate_series(1, {rows});
+        ALTER EXTENSION {extension} ADD TABLE {table}
+    """
 
 
 @contextmanager
