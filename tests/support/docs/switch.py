@@ -13,9 +13,9 @@ from tests.support.accounts.drill import Drill
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
 from tests.support.docs import advice
+from tests.support.docs.check_move import CHECK_MOVE
 from tests.support.docs.pages import fenced, page_with_heading, section, sql_blocks
 from tests.support.docs.writers import TABLE
-from tests.support.manifests.files import ROOT
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres_versions import PINNED
 from tests.support.server.process import until
@@ -25,7 +25,6 @@ CLOSE = "Close the old server"
 REPLICATOR = Credentials("replicator", "the-replicator-password")
 _WITH_REPLICATOR = (*HBA, "host replication replicator 127.0.0.1/32 scram-sha-256")
 _FOR_THE_HARNESS = "hostnossl all postgres 127.0.0.1/32 scram-sha-256"
-CHECK_MOVE = ROOT / "examples" / "check-move.sh"
 _ROUTES = {
     "Move to a standby": "standby",
     "Dump and restore a server": "dump",
@@ -52,6 +51,13 @@ def load_rules(server, rules):
     hba_file(server).write_text("\n".join([_FOR_THE_HARNESS, *rules, ""]))
     server.sql("SELECT pg_reload_conf()")
     until(lambda: server.sql(loaded) != before)
+
+
+def start_catch_up(server, block):
+    """Run the first query of a block, and return a function that repeats the second."""
+    first, second = block.split("\n", 1)
+    ((position,),) = advice.psql(server, f"{first}\n\\echo :closed_at")
+    return partial(advice.psql, server, f"\\set closed_at {position}\n{second}")
 
 
 class Closing:
@@ -102,6 +108,8 @@ class Switch:
         }
         administrator.name_server("old.example.internal", old, old.superuser)
         administrator.name_server("new.example.internal", new)
+        compared = f"--new-host={new.hostaddr} --new-port={new.port}"
+        administrator.placeholders["--new-host=new.example.internal"] = compared
         administrator.placeholders[_NEW_ADDRESS] = f'"port":{new.port}'
         administrator.placeholders["examples/check-move.sh"] = str(CHECK_MOVE)
 
