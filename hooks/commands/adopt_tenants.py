@@ -24,12 +24,14 @@ class Adopter:
     Attributes:
         connect: returns the clients of the external systems, for one deadline.
         approved: the steps in --apply; empty in a dry run.
+        is_interrupted: returns whether the user has left, so that no further Tenant is begun.
     """
 
     settings: Settings
     connect: Callable[[Deadline], Services]
     approved: frozenset[StepName]
     choices: Choices
+    is_interrupted: Callable[[], bool]
 
     def services(self, seconds: float | None = None) -> Services:
         """Return the clients with a new deadline, by default that of one request."""
@@ -58,6 +60,8 @@ class Adopter:
                 time.sleep(_PAUSE_SECONDS)  # noqa: TID251  nothing signals the release of a lock
             locked = []
             for each in targets:
+                if self.is_interrupted():
+                    raise KeyboardInterrupt
                 try:
                     plans[each] = adopt(self.services(), config, each, self.approved, self.choices)
                 except EffectError as error:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import io
+import os
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -17,6 +18,8 @@ from hooks.plugin.data import dump, psql, restore
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 _INTERRUPTED = 130
+_OUTPUT_CLOSED = 141
+"""As after SIGPIPE, whose default action would skip the deletion of a Pod or a trial Tenant."""
 _OWN_OPTIONS = ("-h", "--help", "--version")
 
 
@@ -134,7 +137,28 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run a command and return the exit code."""
     if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal may lack a character of a message
         sys.stdout.reconfigure(errors="backslashreplace")
-    command, given = _parse(list(sys.argv[1:] if argv is None else argv))
+    try:
+        try:
+            return _run(list(sys.argv[1:] if argv is None else argv))
+        finally:
+            sys.stdout.flush()
+    except BrokenPipeError:
+        _discard_output()
+        return _OUTPUT_CLOSED
+
+
+def _discard_output() -> None:
+    """Keep Python from reporting, when it exits, that it cannot write what is still buffered."""
+    for stream in (sys.stdout, sys.stderr):
+        try:
+            stream.flush()
+        except BrokenPipeError:
+            with open(os.devnull, "wb") as null:  # noqa: PTH123  a device
+                os.dup2(null.fileno(), stream.fileno())
+
+
+def _run(words: list[str]) -> int:
+    command, given = _parse(words)
     try:
         with kuberc.without_defaults() as given.kuberc:
             return command.run(Kubectl.of(given), given)

@@ -33,17 +33,26 @@ class Batch:
         return ["batch", self.command, *(f"--option={each}" for each in self.options)]
 
     def read(self, process: subprocess.Popen[bytes]) -> Generator[Outcome, None, int]:
-        """Send the targets, yield each outcome as it arrives, and return how many did."""
-        with suppress(BrokenPipeError), cast("IO[bytes]", process.stdin) as stdin:
-            stdin.write(json.dumps(self.targets).encode() + b"\n")
+        """Send the targets, yield each outcome as it arrives, and return how many did.
+
+        The input stays open meanwhile, because `adopt` takes its end for an interruption.
+        """
+        stdin = cast("IO[bytes]", process.stdin)
         count = 0
-        for line in cast("IO[bytes]", process.stdout):
-            try:
-                outcome = Outcome(**json.loads(line))
-            except ValueError:  # the output was cut
-                break
-            count += 1
-            yield outcome
+        try:
+            with suppress(BrokenPipeError):
+                stdin.write(json.dumps(self.targets).encode() + b"\n")
+                stdin.flush()
+            for line in cast("IO[bytes]", process.stdout):
+                try:
+                    outcome = Outcome(**json.loads(line))
+                except ValueError:  # the output was cut
+                    break
+                count += 1
+                yield outcome
+        finally:
+            with suppress(BrokenPipeError):
+                stdin.close()
         return count
 
     def missing(self, count: int, exit_code: int) -> Iterator[Outcome]:

@@ -15,6 +15,9 @@ from urllib.parse import quote
 
 from hooks.shared.manifests import Manifest
 
+Input = bytes | int | None
+"""A command's standard input: its content, a file descriptor, or None to inherit it."""
+
 _OPTIONS = {
     "--kubeconfig": "kubeconfig",
     "--context": "context",
@@ -155,7 +158,7 @@ class Kubectl:
         self,
         args: Sequence[str],
         *,
-        stdin: bytes | None = b"",
+        stdin: Input = b"",
         stdout: int | None = subprocess.PIPE,
         stderr: int | None = None,
         timeout: float | None = None,
@@ -164,7 +167,8 @@ class Kubectl:
         try:
             return subprocess.run(  # noqa: S603  no shell
                 self.argv(args),
-                input=stdin,
+                input=stdin if isinstance(stdin, bytes) else None,
+                stdin=stdin if isinstance(stdin, int) else None,
                 stdout=stdout,
                 stderr=stderr,
                 timeout=timeout,

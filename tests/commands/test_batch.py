@@ -87,3 +87,11 @@ def test_invalid_input_runs_nothing(run, stdin, problem):
     assert ended.returncode == 2
     assert ended.stdout == ""
     assert problem in ended.stderr
+
+
+def test_input_stays_open_until_the_last_result():
+    script = 'read -r targets; timeout 0.2 cat; echo "{\\"code\\": $?, \\"printed\\": \\"\\"}"'
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen(["/bin/sh", "-c", script], **pipes) as process:
+        (outcome,) = Batch("adopt", [["team-a"]]).read(process)
+    assert outcome.code == 124

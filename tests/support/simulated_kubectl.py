@@ -229,18 +229,12 @@ class SimulatedKubectl:
         self.cluster.load(found)
 
 
-class _Input(io.BytesIO):
-    def close(self):
-        self.received = self.getvalue()
-        super().close()
-
-
 class _Batch(AbstractContextManager):
     """`kubectl exec` of `hooks batch`, which runs each target only when its result is read."""
 
     def __init__(self, kubectl, args, stderr):
         self.returncode = 0
-        self.stdin = _Input()
+        self.stdin = io.BytesIO()
         self.stdout = self._lines(kubectl, args, stderr)
 
     def __exit__(self, *_):
@@ -254,7 +248,7 @@ class _Batch(AbstractContextManager):
             return
         command, *given = args[args.index("batch") + 1 :]
         options = [each.removeprefix("--option=") for each in given]
-        for words in json.loads(self.stdin.received):
+        for words in json.loads(self.stdin.getvalue()):
             code, printed = kubectl.hooks([command, *words, *options])
             if code > 128:
                 self.returncode = code

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from hooks.plugin.check import access
 from hooks.plugin.check.access import Access, Account
-from hooks.plugin.kubectl import Failure, Kubectl
+from hooks.plugin.kubectl import Failure, Input, Kubectl
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -27,7 +27,7 @@ class BoundedKubectl(Kubectl):
         self,
         args: Sequence[str],
         *,
-        stdin: bytes | None = b"",
+        stdin: Input = b"",
         stdout: int | None = subprocess.PIPE,
         stderr: int | None = None,
         timeout: float | None = None,

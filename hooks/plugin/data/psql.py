@@ -62,5 +62,7 @@ def _write(chunk: bytes) -> None:
     try:
         sys.stdout.buffer.write(chunk)
         sys.stdout.buffer.flush()
+    except BrokenPipeError:  # the reader has all that it wants
+        raise
     except OSError as error:
         raise Failure(f"cannot write psql's output: {error.strerror}") from error

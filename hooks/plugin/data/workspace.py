@@ -162,12 +162,13 @@ class Workspace:
         name = f"kubectl-hooks-{secrets.token_hex(8)}"
         try:
             yield name
-        except BaseException:
+        except BaseException as error:
             with interrupts.ignored():
-                self._cancel(name)
+                self._cancel(name, is_quiet=isinstance(error, BrokenPipeError))
             raise
 
-    def _cancel(self, name: str) -> None:
+    def _cancel(self, name: str, *, is_quiet: bool) -> None:
+        """End a job. Even if `is_quiet`, warn if that may have failed."""
         progress.stage("Cancelling")
         try:
             self.channel.ask(jobs.CANCEL, name, seconds=_CANCEL_SECONDS)[0].check("cannot cancel")
@@ -176,5 +177,6 @@ class Workspace:
                 "The cancellation was not confirmed, so a running statement may still commit:"
                 f" look for the application_name {name} in pg_stat_activity."
             )
-        else:
+            return
+        if not is_quiet:
             progress.note("No statement is running any more. What had committed before remains.")

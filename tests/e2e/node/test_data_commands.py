@@ -4,7 +4,6 @@ import os
 import pty
 import shlex
 import signal
-import subprocess
 import threading
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,6 +13,7 @@ import yaml
 
 from hooks.plugin.data.pod_spec import CHECK_SECONDS
 from tests.e2e.node.paths import ADDRESS, API_PORT
+from tests.support.cluster.plugin import started
 from tests.support.docs.pages import commands
 from tests.support.postgres.pooler_recipe import Pooler, prepare_server
 from tests.support.postgres.relay import Relay
@@ -121,23 +121,9 @@ def test_staging_is_refreshed_with_rotation_and_a_pooler(hooks, admin, pooler, p
 
 
 @contextmanager
-def plugin(admin, *words, **streams):
-    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a job may ignore it
-    command = ["kubectl", "hooks", *words]
-    options = {"env": admin.environment, "cwd": admin.checkout, "start_new_session": True}
-    piped = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    with subprocess.Popen(command, text=True, **options, **piped | streams) as ran:
-        signal.signal(signal.SIGINT, previous)
-        try:
-            yield ran
-        finally:
-            ran.terminate()
-
-
-@contextmanager
 def long_query(admin):
     words = "-Atc", "SELECT 1", "-c", "SELECT pg_sleep(900)"
-    with plugin(admin, "psql", *ORDERS, "--", *words) as process:
+    with started(admin, "psql", *ORDERS, "--", *words) as process:
         assert process.stdout.readline() == "1\n"
         yield process
 
@@ -159,7 +145,7 @@ def backends(postgres):
 
 def test_interactive_psql_outlasts_ctrl_c_and_exports(admin, postgres, terminal):
     master, streams = terminal
-    with plugin(admin, "psql", *ORDERS, **streams) as process:
+    with started(admin, "psql", *ORDERS, **streams) as process:
         shown = read_until(master, "shop_orders=>")
         os.write(master, f"{SLOW_DELETE};\n".encode())
         until(lambda: backends(postgres) == ["PgSleep"])
@@ -183,7 +169,7 @@ def test_export_from_a_pipe_arrives(admin):
 def test_signal_cancels_the_statement_and_those_after_it(admin, postgres, terminal, is_interactive):
     master, streams = terminal
     words = () if is_interactive else ("-c", EXPORT, "-c", SLOW_DELETE, "-c", "DELETE FROM kept")
-    with plugin(admin, "psql", *ORDERS, "--", *words, **streams) as process:
+    with started(admin, "psql", *ORDERS, "--", *words, **streams) as process:
         if is_interactive:
             read_until(master, "shop_orders=>")
             os.write(master, f"{EXPORT}\n{SLOW_DELETE}; TRUNCATE kept;\n".encode())
@@ -233,7 +219,7 @@ def test_dump_and_restore_complete_across_a_cut(admin, postgres, vpn):
     admin.kubectl("hooks", "psql", "pgtenant/large", *TEAM, stdin=fill)
     options = (*TEAM, option, "-f", "large.dump")
 
-    with plugin(admin, "dump", "pgtenant/large", *options) as dump:
+    with started(admin, "dump", "pgtenant/large", *options) as dump:
         until(lambda: postgres.sql("SELECT pid FROM pg_stat_progress_copy"))
         cut(relay, is_noticed=True)
         (partial,) = admin.checkout.glob(".hooks-dump-*")
@@ -244,7 +230,7 @@ def test_dump_and_restore_complete_across_a_cut(admin, postgres, vpn):
         _, errors = dump.communicate()
     assert dump.returncode == 0, errors
 
-    with plugin(admin, "restore", "pgtenant/copy", *options) as restore:
+    with started(admin, "restore", "pgtenant/copy", *options) as restore:
         until(lambda: backends(postgres) == ["PgSleep"])
         cut(relay, is_noticed=True)
         _, errors = restore.communicate()
@@ -255,7 +241,7 @@ def test_dump_and_restore_complete_across_a_cut(admin, postgres, vpn):
 def test_psql_fails_when_its_output_is_cut(admin, postgres, vpn):
     relay, option = vpn
     words = "-c", "COPY (SELECT generate_series(1, 1e12)) TO STDOUT"
-    with plugin(admin, "psql", *ORDERS, option, "--", *words) as process:
+    with started(admin, "psql", *ORDERS, option, "--", *words) as process:
         process.stdout.readline()
         relay.close_open_connections()
         _, errors = process.communicate()

@@ -13,7 +13,7 @@ import pytest
 
 from hooks.plugin.__main__ import main
 from hooks.plugin.data import jobs
-from tests.support.server.process import until
+from tests.support.server.process import open_pipe, until
 from tests.support.workspace import exported, read_until
 
 SLOW_DELETE = "DELETE FROM t WHERE pg_sleep(900) IS NOT NULL"
@@ -164,3 +164,13 @@ def test_commands_get_no_terminal_on_which_ctrl_c_would_start_the_next(terminal)
     run("-f", "-")
     printed = read_until(master, "not a tty|/dev/")
     assert "not a tty" in printed
+
+
+def test_closed_output_ends_psql_quietly(team, psql, monkeypatch):
+    with open_pipe() as (reader, writer), monkeypatch.context() as patch:
+        reader.close()
+        patch.setattr("sys.stdout", writer)
+        ended = psql(f"-c 'SELECT 1' -c '{SLOW_DELETE}'")
+    assert ended.returncode == 141
+    assert ended.stderr == ""
+    assert blocked(team) == []

@@ -35,8 +35,9 @@ def create_unmanaged(env, *, granted=True, **spec):
     return owner
 
 
-def run_cli(env, *arguments, injector=None):
-    """Return the exit code and the output of a command."""
+def run_cli(env, *arguments, injector=None, stdin=None):
+    """Return the exit code and the output of a command. By default, its input is `PASSWORD`."""
+    stdin = stdin or io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode()))
     settings = SimpleNamespace(log_level="INFO", request_seconds=20, paused=False)
     output = io.StringIO()
     services = (injector or FaultInjector()).services(env.services(60))
@@ -45,7 +46,7 @@ def run_cli(env, *arguments, injector=None):
         patch.setattr("hooks.serving.telemetry.setup", lambda *_, **__: None)
         patch.setattr("hooks.wiring.services", lambda _, **__: lambda _deadline: services)
         patch.setattr("hooks.wiring.tenant_config", lambda _: env.config)
-        patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode())))
+        patch.setattr("sys.stdin", stdin)
         return CommandResult(main(arguments), output.getvalue())
 
 

@@ -6,6 +6,7 @@ from hooks.shared import manifests
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.controller import LOGINS, TENANTS
 from tests.support.results import CommandResult
+from tests.support.server.process import open_pipe
 from tests.support.simulated_kubectl import SimulatedKubectl
 
 
@@ -22,7 +23,9 @@ def simulated_kubectl(env):
     """Return a kubectl for `env`, whose objects are each synced once between two polls."""
 
     def hooks(arguments):
-        code, output = run_cli(env, *arguments)
+        with open_pipe() as (held_open, _):
+            stdin = None if "--password-stdin" in arguments else held_open
+            code, output = run_cli(env, *arguments, stdin=stdin)
         return CommandResult(code, output[output.index("{\n") :])
 
     simulated = SimulatedKubectl(env.cluster)

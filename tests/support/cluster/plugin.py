@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import shlex
+import signal
+import subprocess
 import sys
 import tomllib
+from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.docs.pages import ROOT
@@ -60,3 +63,18 @@ def use_local_processes(directory: Path, ca_file: Path, source: Path = ROOT) -> 
     shebang, rest = plugin.read_text().split("\n", 1)
     local = f'case $1 in psql | dump | restore) exec {shlex.join(command)} "$@" ;; esac'
     plugin.write_text("\n".join([shebang, local, rest]))
+
+
+@contextmanager
+def started(admin, *words, **streams):
+    """Yield an administrator's `kubectl hooks`, in a process group of its own."""
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a job may ignore it
+    command = ["kubectl", "hooks", *words]
+    options = {"env": admin.environment, "cwd": admin.checkout, "start_new_session": True}
+    piped = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen(command, text=True, **options, **piped | streams) as ran:
+        signal.signal(signal.SIGINT, previous)
+        try:
+            yield ran
+        finally:
+            ran.terminate()

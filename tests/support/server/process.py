@@ -17,7 +17,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TextIO
 
 import structlog
 import yaml
@@ -236,3 +236,11 @@ def repeating(*steps):
             stop.set()
         for each in futures:
             each.result()
+
+
+@contextmanager
+def open_pipe() -> Iterator[tuple[TextIO, TextIO]]:
+    """Yield both ends of a pipe."""
+    source, sink = os.pipe()
+    with os.fdopen(source) as reader, os.fdopen(sink, "w") as writer:
+        yield reader, writer
