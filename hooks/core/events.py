@@ -25,6 +25,8 @@ ROLE_DROPPED = "RoleDropped"
 """The role of a deleted Tenant or PostgreSQLLogin was dropped."""
 SLOT_LEFT_OPEN = "SlotLeftOpen"
 """A deletion left a slot whose OID is not recorded. The message has the SQL that disables it."""
+SESSIONS_TERMINATED = "SessionsTerminated"
+"""Sessions still held a privilege that a login's edit withdrew, or blocked a grant or revoke."""
 PASSWORD_CHANGED = "PasswordChanged"  # noqa: S105  a reason
 """A role had another password than OpenBao, and was given the stored one."""
 PASSWORD_ROTATED = "PasswordRotated"  # noqa: S105  a reason
@@ -54,7 +56,9 @@ INIT_SQL_APPLIED = "InitSQLApplied"
 NOT_READY = "NotReady"
 """`Ready` became `False`, with the reason in the message."""
 
-_WARNINGS = frozenset({NOT_READY, NO_ROWS_WRITTEN, SLOT_LEFT_OPEN, SUPERVISOR_STALLED})
+_WARNINGS = frozenset(
+    {NOT_READY, NO_ROWS_WRITTEN, SESSIONS_TERMINATED, SLOT_LEFT_OPEN, SUPERVISOR_STALLED}
+)
 
 
 @dataclass(frozen=True, slots=True)

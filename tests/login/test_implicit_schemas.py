@@ -1,14 +1,35 @@
 """An entry with neither tables nor allTables opens no schema that it has not opened before."""
 
+import json
+
 import pytest
 
+from hooks.login.grants import KUBECTL_APPLIED
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.controller import LOGINS
 from tests.support.accounts.privileges import allowed, entry, set_access
 from tests.support.builders import merged
+from tests.support.tables import rows
 
 OMITTED = {"access": "Custom", "grants": [{"schema": "public"}]}
+NULL = {"access": "Custom", "grants": [{"schema": "public", "tables": None}]}
+
+
+@rows(
+    "manifest",
+    {
+        "in the spec": {"spec": NULL},
+        "in kubectl's annotation": {
+            "metadata": {"annotations": {KUBECTL_APPLIED: json.dumps({"spec": NULL})}}
+        },
+    },
+)
+def test_new_login_with_a_null_gets_no_role(env, manifest):
+    env.cluster.load(merged(env.make_login(**OMITTED), manifest))
+    env.settle_login()
+    assert env.status_of("reader").reason == "InvalidSpec"
+    assert env.login_resources() == set()
 
 
 @pytest.mark.parametrize("has_leftover_path", [False, True])

@@ -6,14 +6,17 @@ from hooks.account.role.probes import Probes
 from hooks.account.secret.facts import SecretFacts
 from hooks.clients import Membership, Privileges, SessionInfo
 from hooks.clients.postgres.errors import PreloadFailed
+from hooks.clients.postgres.privileges.applied import AppliedSpec
 from hooks.clients.postgres.privileges.model import Grant, ObjectGroup
+from hooks.clients.postgres.values import Rotation
 from hooks.core.decision import Met
 from hooks.core.errors import Denied, Unavailable
 from hooks.core.reads import UNREAD
+from hooks.login.edits import RecordEdit, WithdrawAccess
 from hooks.login.privileges import privileges_usable, urgent
 from hooks.login.writes import GiveRights, NarrowPrivileges, RevokeMembership, RevokeUnlisted
 from tests.support.accounts.login_facts import OWN, evaluate, seen, spec, with_account
-from tests.support.accounts.privileges import entry
+from tests.support.accounts.privileges import columns, empty_entry, entry, functions
 from tests.support.builders import ROW, SECRET
 from tests.support.tables import rows
 
@@ -40,6 +43,14 @@ FUTURE_INSERT = replace(INSERT, scope="default")
 EXECUTE = granted("EXECUTE", "ROUTINE")
 
 
+def recorded(digest, access="Custom", **flags):
+    """Return a row with this record of the applied spec."""
+    return replace(OWN, access=access, rotation=Rotation(applied=AppliedSpec(digest, **flags)))
+
+
+LISTED = recorded(LIST.access.digest)
+
+
 def holding(*groups, row=OWN, **changes):
     """Return a login for which the catalog shows these objects."""
     facts = seen(row, **changes)
@@ -50,14 +61,18 @@ def holding(*groups, row=OWN, **changes):
 @rows(
     ("facts", "action"),
     {
-        "a downgrade": (seen(WRITER), GiveRights),
-        "a downgrade while memberships cannot be read": (seen(WRITER, inherited=DOWN), GiveRights),
+        "a downgrade": (seen(WRITER), WithdrawAccess),
+        "a downgrade while memberships cannot be read": (
+            seen(WRITER, inherited=DOWN),
+            WithdrawAccess,
+        ),
         "defaults beyond the level": (holding(FUTURE_INSERT), NarrowPrivileges),
-        "defaults beyond the list": (holding(FUTURE_INSERT, row=CUSTOM, spec=LIST), RevokeUnlisted),
-        "an unlisted table": (holding(INSERT, row=CUSTOM, spec=LIST), RevokeUnlisted),
+        "defaults beyond the list": (holding(FUTURE_INSERT, row=LISTED, spec=LIST), RevokeUnlisted),
+        "an unlisted table": (holding(INSERT, row=LISTED, spec=LIST), RevokeUnlisted),
+        "a downgrade in another database": (seen(replace(WRITER, rights_in=7)), WithdrawAccess),
         "a function of the previous list": (
             holding(EXECUTE, row=replace(CUSTOM, had_function_grants=True), spec=READ_WRITE),
-            RevokeUnlisted,
+            WithdrawAccess,
         ),
         "the owner's membership": (seen(inherited=frozenset({MEMBERSHIP})), RevokeMembership),
     },
@@ -67,11 +82,75 @@ def test_excess_is_revoked_despite_other_problems(facts, action):
 
 
 @rows(
+    ("facts", "action"),
+    {
+        "another list": (holding(INSERT, row=recorded("other"), spec=LIST), WithdrawAccess),
+        "no record": (holding(INSERT, row=CUSTOM, spec=LIST), WithdrawAccess),
+        "a longer list": (holding(row=recorded("other"), spec=LIST), RecordEdit),
+        "privileges that cannot be read": (
+            seen(recorded("other"), spec=LIST, privileges=DOWN),
+            WithdrawAccess,
+        ),
+        "revokes of an interrupted edit": (
+            holding(row=recorded("other", is_withdrawing=True), spec=LIST),
+            WithdrawAccess,
+        ),
+        "a revert of that edit": (
+            holding(row=recorded(LIST.access.digest, is_withdrawing=True), spec=LIST),
+            GiveRights,
+        ),
+        "an interrupted wait for a migration": (
+            holding(row=recorded("ReadWrite", None)),
+            WithdrawAccess,
+        ),
+        "an interrupted change without a record": (
+            holding(row=replace(OWN, access=None)),
+            WithdrawAccess,
+        ),
+        "a level that an older release applied after the list": (
+            holding(INSERT, row=replace(LISTED, access="ReadWrite"), spec=LIST),
+            WithdrawAccess,
+        ),
+        "a level that includes the list": (holding(row=LISTED), GiveRights),
+        "ReadWrite after a list": (holding(INSERT, row=LISTED, spec=READ_WRITE), GiveRights),
+        "ReadWrite after ReadOnly and a manual grant": (
+            holding(EXECUTE, row=replace(OWN, had_function_grants=True), spec=READ_WRITE),
+            GiveRights,
+        ),
+    },
+)
+def test_only_an_edit_that_may_remove_something_is_a_withdrawal(facts, action):
+    assert type(evaluate(facts).action) is action
+
+
+def test_digest_changes_with_the_lists_but_not_with_their_order():
+    def digest(*grants, **lists):
+        return spec(access="Custom", grants=list(grants), **lists).access.digest
+
+    first, second = entry("a", "t", "u"), entry("b")
+    others = [
+        digest(first),
+        digest(second),
+        digest(empty_entry("b")),
+        digest(entry("b", access="ReadWrite")),
+        digest(entry("a", "t")),
+        digest(entry("a", "t", access="ReadWrite")),
+        digest(first, functionGrants=[]),
+        digest(first, functionGrants=[functions("a", "f")]),
+        digest(first, functionGrants=[functions("a", "g")]),
+        digest(first, columnGrants=[columns("a", "v", "x")]),
+        digest(first, columnGrants=[columns("a", "v", "y")]),
+    ]
+    assert digest(first, second) == digest(second, entry("a", "u", "t"))
+    assert len(set(others)) == len(others)
+
+
+@rows(
     "facts",
     {
         "an upgrade": seen(spec=READ_WRITE),
         "a role that never had LOGIN": seen(replace(WRITER, was_enabled=False)),
-        "a database in which it had no privileges": seen(replace(WRITER, rights_in=7)),
+        "a database in which it had no privileges": seen(replace(OWN, rights_in=7)),
     },
 )
 def test_nothing_is_granted_before_the_other_checks_pass(facts):

@@ -178,7 +178,7 @@ KUSTOMIZE = "kubectl apply -k $DIR"
 SERVER_SIDE = f"{APPLY} --server-side"
 HELM = "$HELM upgrade --install $NAME $DIR -n team-a"
 HELM_CLIENT_SIDE = f"{HELM} --server-side=false"
-NULL, LISTED, REFUSED = "a null, with a warning", "a list", "a refusal"
+NULL, LISTED, REFUSED = "InvalidSpec", "a list", "a refusal"
 
 ROUTES = {
     "client-side-create": (None, APPLY, NULL),
@@ -224,7 +224,7 @@ def test_outcome_of_a_null_on_each_route(shared, tenant_with_table, tmp_path, ro
     wanted["metadata"]["name"] = route
     (safe,) = fenced(section(DOCS / "guides/logins.md", "Keep an empty list empty"), "text")
 
-    def send(command: str, tables: str) -> Manifest:
+    def send(command: str, tables: str) -> None:
         values = f"tables: {tables}\n"
         grants = safe.text if outcome == LISTED else f"grants:\n- schema: public\n  {values}"
         file.write_text(
@@ -234,14 +234,20 @@ def test_outcome_of_a_null_on_each_route(shared, tenant_with_table, tmp_path, ro
         variables = f"FILE={file} DIR={tmp_path} NAME={route} HELM={program('helm')}"
         output = admin.run_shell(variables, f"{command} 2>&1 || true")
         assert (NO_TABLES in output) == (outcome == REFUSED and not tables), output
-        return shared.await_ready("pglogin", route, "team-a")  # kubectl awaits this generation
+        if outcome != NULL:
+            shared.await_ready("pglogin", route, "team-a")  # kubectl awaits this generation
+
+    def ready_reason() -> object:
+        return manifests.condition(shared.get("pglogin", route, "team-a"), "Ready").get("reason")
 
     if first:
         send(first, "[pay]")
         assert can_read(shared, route)
-    found = send(then, "")
-    assert can_read(shared, route) == (outcome == REFUSED)
-    assert bool(manifests.condition(found, "Warning")) == (outcome == NULL)
+    send(then, "")
+    if outcome == NULL:
+        until(lambda: ready_reason() == "InvalidSpec")
+    else:
+        assert can_read(shared, route) == (outcome == REFUSED)
     admin.kubectl("delete", "pglogin", route, "-n", "team-a", "--wait=false")
 
 

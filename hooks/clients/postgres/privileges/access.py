@@ -6,6 +6,8 @@ list functions and columns.
 
 from __future__ import annotations
 
+import hashlib
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
@@ -100,6 +102,21 @@ class Access:
     def is_authoritative(self) -> bool:
         """Whether every sync undoes manual grants and revokes, instead of reporting them."""
         return self.name == "Custom"
+
+    @property
+    def digest(self) -> str:
+        """A short text that changes with the lists, but not their order; for a level, its name."""
+        if self.name != "Custom":
+            return self.name
+        entries = [
+            *(["schema", e.schema, e.level] for e in self.entries if e.tables is None),
+            *(["tables", e.schema, e.level, *sorted(e.tables)] for e in self.entries if e.tables),
+            *(["usage", e.schema] for e in self.entries if e.tables == ()),
+            *(["functions", e.schema, *sorted(e.functions)] for e in self.functions),
+            *(["columns", e.schema, e.table, *sorted(e.columns)] for e in self.columns),
+        ]
+        text = json.dumps([self.manages_functions, sorted(entries)])
+        return hashlib.sha256(text.encode()).hexdigest()[:32]
 
     @property
     def has_named_objects(self) -> bool:

@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 
+from hooks.clients.postgres.privileges.applied import AppliedSpec
 from hooks.clients.postgres.values import Rotation
 from hooks.core.errors import Taken
 from tests.support.postgres.client import create_account, credentials_of, planned
@@ -160,6 +161,21 @@ def test_rotation_state_of_another_account_is_not_copied(admin, row):
     record_rotation(admin, row)
 
     assert admin.tenants.rows.row(row.uid).rotation == Rotation(stamp="new")
+
+
+def test_applied_spec_and_rotation_state_do_not_overwrite_each_other(admin, row):
+    logins = admin.logins
+    applied = AppliedSpec("digest", is_withdrawing=True)
+    logins.rows.insert_row(row)
+
+    logins.rows.record_access(row.uid, None, database=7, applied=applied)
+    logins.slots.record(row, partial(replace, stamp="new"))
+    logins.rows.record_access(row.uid, None, database=7)
+    both = logins.rows.row(row.uid).rotation
+    logins.rows.record_access(row.uid, "ReadOnly", database=7, applied=AppliedSpec())
+
+    assert both == Rotation(stamp="new", applied=applied)
+    assert logins.rows.row(row.uid).rotation == Rotation(stamp="new")
 
 
 @rows(

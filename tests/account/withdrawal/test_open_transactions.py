@@ -1,0 +1,491 @@
+"""Only an edit ends a login's transactions: after its revokes, and if they hold what it revoked."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from itertools import count
+
+import pytest
+
+from hooks.clients.postgres.connecting import idle
+from hooks.clients.postgres.privileges import owner
+from tests.support.accounts.adoption import adopt
+from tests.support.accounts.controller import LOGINS
+from tests.support.accounts.environment import try_sql
+from tests.support.accounts.privileges import (
+    allowed,
+    columns,
+    empty_entry,
+    entry,
+    functions,
+    match_reason,
+    set_access,
+)
+from tests.support.accounts.rotation import Account
+from tests.support.accounts.transactions import (
+    NEXT,
+    READ,
+    READ_PAY,
+    READ_VIEW,
+    WRITE,
+    WRITE_PAY,
+    begin,
+    create_writer,
+    is_alive,
+    terminations,
+)
+from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
+from tests.support.postgres.statements import after_each_statement
+from tests.support.tables import rows
+
+BOTH = [entry("public", "invoices", "Pay day")]
+INVOICES = [entry("public", "invoices")]
+VIEW = [entry("public", "summary")]
+REFUSE_REVOKES = """
+    CREATE FUNCTION public.refuse() RETURNS event_trigger LANGUAGE plpgsql
+        AS $$ BEGIN RAISE 'refused'; END $$;
+    CREATE EVENT TRIGGER refuse ON ddl_command_start WHEN TAG IN ('REVOKE')
+        EXECUTE FUNCTION public.refuse()
+"""
+
+
+@pytest.fixture
+def login(env, monkeypatch):
+    return create_writer(env, monkeypatch)
+
+
+def die_before(env, write):
+    """Sync the login until it is about to make a write."""
+
+    def die(name):
+        if name == write:
+            raise Killed
+
+    with pytest.raises(Killed):
+        env.sync("reader", kind=LOGINS, wrap=FaultInjector(before=die).services)
+
+
+def change_row(env, assignments):
+    update = f"UPDATE tenant_registry.login SET {assignments} WHERE database_name = %s"  # noqa: S608
+    env.query_column(update, env.name)
+
+
+# An edit
+
+
+@pytest.mark.rotated
+@pytest.mark.matrix
+@rows(
+    ("access", "lists", "ended", "kept"),
+    {
+        "ReadOnly": ("ReadOnly", {}, [WRITE, NEXT, f"{READ} FOR UPDATE"], [READ, "SELECT"]),
+        "one table": (
+            [entry("public", "invoices", access="ReadWrite")],
+            {},
+            [READ_PAY, WRITE_PAY, READ_VIEW],
+            [READ, WRITE],
+        ),
+        "a column": (
+            INVOICES,
+            {"columnGrants": [columns("public", "Pay day", "id")]},
+            [READ_PAY, 'SELECT id FROM "Pay day"'],
+            [READ],
+        ),
+    },
+)
+def test_only_transactions_with_a_revoked_lock_are_ended(  # noqa: PLR0913
+    env, login, leaver, *, access, lists, ended, kept
+):
+    sessions = {each: begin(leaver, login, each) for each in (*ended, *kept)}
+    migration = begin(leaver, Account(env), WRITE_PAY)
+    set_access(env, access, **lists)
+    assert env.status_of("reader").reason == "Ready"
+    assert [each for each, session in sessions.items() if is_alive(session)] == kept
+    assert try_sql(migration, "COMMIT") == SUCCEEDED
+
+
+def test_removing_a_column_ends_the_readers_of_its_table(env, login, leaver):
+    grants = [empty_entry("public")]
+    set_access(env, grants, columnGrants=[columns("public", "Pay day", "id", "amount")])
+    session = begin(leaver, login, READ_PAY)
+    set_access(env, grants, columnGrants=[columns("public", "Pay day", "id")])
+    assert not is_alive(session)
+
+
+def test_reader_of_a_view_outlives_the_loss_of_another_table(env, login, leaver):
+    set_access(env, [*VIEW, *INVOICES])
+    report = begin(leaver, login, READ_VIEW)
+    set_access(env, VIEW)
+    assert is_alive(report)
+
+
+@pytest.mark.rotated
+def test_holder_may_commit_after_the_revokes_and_only_the_others_are_ended(
+    env, login, leaver, monkeypatch
+):
+    short = begin(leaver, login, WRITE)
+    long = [begin(leaver, login, each) for each in (WRITE, WRITE_PAY)]
+    outcomes = []
+
+    def commit_during_the_wait(text, _cursor):
+        if "pg_sleep" in text and not outcomes:
+            outcomes.extend([try_sql(short, "COMMIT"), try_sql(short, WRITE)])
+            short.execute(f"BEGIN; {READ}")
+
+    after_each_statement(monkeypatch, commit_during_the_wait)
+    set_access(env, "ReadOnly")
+    assert outcomes == [SUCCEEDED, DENIED]
+    assert [is_alive(each) for each in (short, *long)] == [True, False, False]
+    (message,) = terminations(env)
+    assert message == (
+        "Terminated 2 sessions of role 'NAME_reader' that could still use a revoked privilege,"
+        ' first on public."Pay day"'
+    )
+
+
+def test_next_transaction_of_a_holders_session_is_not_ended(env, login, leaver, monkeypatch):
+    session = begin(leaver, login, WRITE)
+
+    def begin_another_after_the_last_check(text, _cursor):
+        if "virtualtransaction = ANY" in text:
+            session.execute(f"COMMIT; BEGIN; {READ}")
+
+    after_each_statement(monkeypatch, begin_another_after_the_last_check)
+    set_access(env, "ReadOnly")
+    assert is_alive(session)
+    assert terminations(env) == []
+
+
+def test_change_without_a_holder_neither_waits_nor_reads_the_locks_of_others(
+    env, login, leaver, monkeypatch
+):
+    tables = [f"t{number}" for number in range(50)]
+    env.as_owner("; ".join(f"CREATE TABLE {each} ()" for each in tables))
+    begin(leaver, Account(env), f"LOCK {', '.join(tables)} IN ROW EXCLUSIVE MODE")
+    begin(leaver, login, READ)
+    row_counts = {}
+    after_each_statement(monkeypatch, lambda text, done: row_counts.update({text: done.rowcount}))
+    env.effects.clear()
+    set_access(env, "ReadOnly")
+    assert [text for text in row_counts if "pg_sleep" in text] == []
+    assert {rows for text, rows in row_counts.items() if "pg_locks" in text} <= {0, 1}
+    assert [type(each.action).__name__ for each in env.effects] == ["WithdrawAccess"]
+
+
+def test_narrowing_is_not_reported_while_a_terminated_session_lives(
+    env, login, leaver, monkeypatch
+):
+    monkeypatch.setattr(owner, "_WAIT_SECONDS", 0.01)
+    monkeypatch.setattr(
+        "hooks.clients.postgres.locks.Blockers.terminate_transactions", lambda *_: []
+    )
+    set_access(env, BOTH)
+    begin(leaver, login, READ_PAY)
+    set_access(env, INVOICES)
+    assert "has not ended yet" in env.status_of("reader").message
+    assert match_reason(env) == "NotVerified"
+
+
+@pytest.mark.matrix
+@rows(
+    ("definition", "before", "is_ended"),
+    {
+        "EXECUTE": (
+            "RETURNS int LANGUAGE sql AS 'SELECT 1'; REVOKE ALL ON FUNCTION api.f FROM PUBLIC",
+            {"functionGrants": [functions("api", "f")]},
+            True,
+        ),
+        "the schema of a definer": (
+            "RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1'",
+            {},
+            True,
+        ),
+        "a function that PUBLIC can call": (
+            "RETURNS int LANGUAGE sql AS 'SELECT 1'",
+            {"functionGrants": [functions("api", "f")]},
+            False,
+        ),
+        "the schema of a trigger's function": (
+            "RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN RETURN NEW; END'",
+            {},
+            False,
+        ),
+    },
+)
+def test_lost_function_ends_each_open_transaction(
+    env, login, leaver, *, definition, before, is_ended
+):
+    env.as_owner("CREATE SCHEMA api", f"CREATE FUNCTION api.f() {definition}")
+    set_access(env, [*INVOICES, empty_entry("api")], **before)
+    session = begin(leaver, login, "SELECT")
+    unused = leaver.keep(login.credentials(), env.name)
+    set_access(env, INVOICES)
+    assert env.status_of("reader").reason == "Ready"
+    assert is_alive(session) is not is_ended
+    assert is_alive(unused)
+    assert [each.rpartition(" ")[2] for each in terminations(env)] == ["api.f()"] * is_ended
+
+
+@pytest.mark.exhaustive
+def test_session_that_blocks_a_revoke_is_ended_with_an_event(env, login, leaver):
+    set_access(env, [entry("public", "invoices", access="ReadWrite")])
+    env.as_owner(f"GRANT TRIGGER ON invoices TO {login.role}")
+    session = begin(leaver, login, "LOCK invoices")
+    env.settle_login()
+    assert not is_alive(session)
+    (message,) = terminations(env)
+    assert message == (
+        "Terminated 1 session that blocked a change of the privileges of role 'NAME_reader',"
+        " first on public.invoices"
+    )
+
+
+def test_session_that_holds_the_controllers_lock_is_ended_with_an_event(env, login, leaver):
+    session = begin(leaver, login, f"SELECT pg_advisory_lock(hashtextextended('{login.role}', 0))")
+    set_access(env, "ReadOnly")
+    (message,) = terminations(env)
+    assert not is_alive(session)
+    assert message.endswith("first on the controller's advisory lock")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("login")
+def test_siblings_that_are_narrowed_together_all_complete(env, leaver):
+    names = ["reader", "a", "b", "c", "d"]
+    for name in names[1:]:
+        env.create_ready_login(name, access="ReadWrite")
+    sessions = [begin(leaver, Account(env, name), WRITE) for name in names]
+    for name in names:
+        env.edit_login(name, access="ReadOnly")
+    with ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(env.call, map(env.login_manifest, names)))
+    for name in names:
+        env.settle_login(name)
+    assert {env.login_manifest(name)["status"]["access"] for name in names} == {"ReadOnly"}
+    assert not any(map(is_alive, sessions))
+    assert len(terminations(env)) == len(names)
+
+
+# Drift and failures
+
+
+def test_repair_of_drift_ends_no_transaction(env, login, leaver):
+    env.as_owner("CREATE TABLE events (day int) PARTITION BY LIST (day)")
+    set_access(env, [entry("public", "events")])
+    env.as_owner(
+        "CREATE TABLE today PARTITION OF events DEFAULT", f"GRANT SELECT ON today TO {login.role}"
+    )
+    report = begin(leaver, login, "TABLE events")
+    env.cluster.replace_status(login.manifest() | {"status": {}})
+    env.settle_login()
+    assert allowed(env, "TABLE today") == []
+    assert is_alive(report)
+
+
+def test_repair_of_default_privileges_ends_no_transaction(env, login, leaver):
+    set_access(env, "ReadOnly")
+    env.as_owner(
+        f"ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO {login.role}",
+        f"GRANT INSERT ON invoices TO {login.role}",
+    )
+    session = begin(leaver, login, WRITE)
+    env.settle_login()
+    assert allowed(env, WRITE) == []
+    assert is_alive(session)
+
+
+def test_revoke_that_fails_ends_no_transaction_until_it_succeeds(env, login, leaver):
+    set_access(env, BOTH)
+    env.as_superuser(REFUSE_REVOKES, database=env.name)
+    session = begin(leaver, login, READ_PAY)
+    set_access(env, INVOICES)
+    assert "a trigger failed" in env.status_of("reader").message
+    assert is_alive(session)
+
+    env.as_superuser("DROP EVENT TRIGGER refuse", database=env.name)
+    env.settle_login()
+    assert not is_alive(session)
+
+
+def test_wait_for_a_migration_ends_holders_first_and_at_the_end_but_not_at_retries(
+    env, login, leaver, monkeypatch
+):
+    monkeypatch.setattr(owner, "_WAIT_SECONDS", 0.5)
+    migration = begin(leaver, Account(env), "CREATE TABLE late ()")
+    holder = begin(leaver, login, WRITE)
+    set_access(env, VIEW)
+    assert "a transaction that creates tables is open" in env.status_of("reader").message
+    assert not is_alive(holder)
+
+    report = begin(leaver, login, READ_VIEW)
+    rows_before = env.login_rows()
+    env.sync_login()
+    assert env.login_rows() == rows_before
+    migration.execute("COMMIT")
+    late = begin(leaver, login, "DELETE FROM late")
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
+    assert [is_alive(report), is_alive(late)] == [True, False]
+
+
+@rows("dies", {"in one sync": False, "after a crash": True})
+def test_writer_of_a_table_that_is_committed_during_the_wait_is_ended(
+    env, login, leaver, monkeypatch, *, dies
+):
+    migration = begin(leaver, Account(env), "CREATE TABLE late ()")
+    writers = []
+
+    def commit_during_the_wait(text, _cursor):
+        if "pg_sleep" in text and not writers:
+            migration.execute("COMMIT")
+            writers.append(begin(leaver, login, "DELETE FROM late"))
+        elif dies and "ON TABLE public.late" in text:
+            raise Killed
+
+    after_each_statement(monkeypatch, commit_during_the_wait)
+    with suppress(Killed):
+        set_access(env, "ReadOnly")
+    env.settle_login()
+    assert [is_alive(each) for each in writers] == [False]
+
+
+# The record of the applied spec
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+@rows(
+    ("before", "after", "statement"),
+    {"a level": ("ReadWrite", "ReadOnly", WRITE), "a list": (BOTH, INVOICES, READ_PAY)},
+)
+def test_holder_is_ended_wherever_the_sync_dies(  # noqa: PLR0913
+    env, login, leaver, monkeypatch, *, before, after, statement
+):
+    texts = []
+    for step in count():
+
+        def die(text, _cursor, step=step):
+            is_write = text.lstrip().startswith(("UPDATE", "DO"))
+            if text == idle.RESET:  # the work is done, and only a real death would close the socket
+                return
+            if texts or is_write:
+                texts.append(text)
+            if len(texts) > step:
+                raise Killed
+
+        set_access(env, before)
+        holder = begin(leaver, login, statement)
+        reader = begin(leaver, login, READ)
+        texts.clear()
+        with monkeypatch.context() as patch, suppress(Killed):
+            after_each_statement(patch, die)
+            set_access(env, after)
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready", step
+        assert [is_alive(holder), is_alive(reader)] == [False, True], step
+        reader.close()
+        if len(texts) <= step:
+            break
+    assert any("pg_terminate_backend" in text for text in texts)
+
+
+def test_revert_of_an_interrupted_edit_ends_no_transaction(env, login, leaver):
+    set_access(env, BOTH)
+    session = begin(leaver, login, READ_PAY)
+    env.edit_login("reader", grants=INVOICES)
+    die_before(env, "end_holders")
+    set_access(env, BOTH)
+    assert is_alive(session)
+    assert allowed(env, READ_PAY) == [READ_PAY]
+    assert '"is_withdrawing": false' in env.login_rows()[0]
+
+
+def test_edit_that_is_repeated_before_its_revert_completes_ends_the_holder(env, login, leaver):
+    set_access(env, BOTH)
+    session = begin(leaver, login, READ_PAY)
+    env.edit_login("reader", grants=INVOICES)
+    die_before(env, "end_holders")
+    env.edit_login("reader", grants=BOTH)
+    die_before(env, "set_access")
+    set_access(env, INVOICES)
+    assert not is_alive(session)
+
+
+@rows(
+    ("narrow", "wide", "statement"),
+    {"a level": ("ReadOnly", "ReadWrite", WRITE), "a list": (INVOICES, BOTH, READ_PAY)},
+)
+def test_revert_of_an_interrupted_widening_is_an_edit(  # noqa: PLR0913
+    env, login, leaver, monkeypatch, *, narrow, wide, statement
+):
+    def die_after_the_grant(text, _cursor):
+        if text.startswith("DO") and "ON TABLE public." in text:
+            raise Killed
+
+    set_access(env, narrow)
+    with monkeypatch.context() as patch:
+        after_each_statement(patch, die_after_the_grant)
+        with pytest.raises(Killed):
+            set_access(env, wide)
+    session = begin(leaver, login, statement)
+    set_access(env, narrow)
+    assert not is_alive(session)
+
+
+def test_grant_that_a_restored_server_brings_back_is_withdrawn_again(env, login, leaver):
+    set_access(env, BOTH)
+    (backup,) = env.login_rows()
+    set_access(env, INVOICES)
+    env.as_owner(f'GRANT SELECT ON "Pay day" TO {login.role}')
+    change_row(env, f"rotation = '{backup}'::jsonb -> 'rotation'")
+    session = begin(leaver, login, READ_PAY)
+    env.settle_login()
+    assert not is_alive(session)
+
+
+def test_narrowing_while_the_row_was_lost_is_an_edit(env, login, leaver):
+    session = begin(leaver, login, WRITE)
+    env.query_column("DELETE FROM tenant_registry.login WHERE database_name = %s", env.name)
+    env.edit_login("reader", access="ReadOnly")
+    adopt(env, "--apply", "restored")
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
+    assert not is_alive(session)
+
+
+def test_list_without_a_record_is_recorded_once_and_ends_nothing(env, login, leaver):
+    set_access(env, VIEW)
+    change_row(env, "rotation = NULL")
+    report = begin(leaver, login, READ_VIEW)
+    env.effects.clear()
+    env.sync_login()
+    env.sync_login()
+    assert [type(each.action).__name__ for each in env.effects] == ["RecordEdit"]
+    assert is_alive(report)
+
+
+def test_change_that_the_previous_release_began_completes_and_grants_nothing(env, login, leaver):
+    session = begin(leaver, login, WRITE)
+    env.as_owner(
+        f'REVOKE ALL ON "Pay day" FROM {login.role}',
+        f"REVOKE INSERT, UPDATE, DELETE ON invoices FROM {login.role}",
+    )
+    change_row(env, """access = NULL, rotation = '{"is_narrowing": true, "accepted": ""}'""")
+    set_access(env, "ReadOnly")
+    assert login.manifest()["status"]["access"] == "ReadOnly"
+    assert allowed(env, READ, READ_PAY, NEXT) == [READ]
+    assert not is_alive(session)
+    assert "is_narrowing" not in env.login_rows()[0]
+
+
+def test_registry_without_the_record_still_ends_holders(env, login, leaver):
+    set_access(env, BOTH)
+    session = begin(leaver, login, READ_PAY)
+    rename = "ALTER TABLE tenant_registry.login RENAME COLUMN"
+    env.as_superuser(f"{rename} rotation TO hidden")
+    try:
+        set_access(env, INVOICES)
+    finally:
+        env.as_superuser(f"{rename} hidden TO rotation")
+    assert env.status_of("reader").reason == "Ready"
+    assert not is_alive(session)
