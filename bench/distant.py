@@ -29,7 +29,7 @@ ROUND_TRIP_SECONDS = 0.02
 LOGINS = 5
 
 # The current counts, so that an additional round trip shows as a missed target.
-_ROUND_TRIPS = {"first sync": 43, "resync": 14, "change of access": 66}
+_ROUND_TRIPS = {"first sync": 43, "resync": 14, "change of access": 59}
 
 
 def main() -> None:
