@@ -249,18 +249,23 @@ def test_session_that_holds_the_controllers_lock_is_ended_with_an_event(env, log
 
 
 @pytest.mark.exhaustive
-@pytest.mark.usefixtures("login")
 def test_siblings_that_are_narrowed_together_all_complete(env, leaver):
-    names = ["reader", "a", "b", "c", "d"]
-    for name in names[1:]:
+    """With the real grace period, each holds the shared lock longer than a sibling waits."""
+    names = ["a", "b", "c", "d", "e"]
+    for name in names:
         env.create_ready_login(name, access="ReadWrite")
     sessions = [begin(leaver, Account(env, name), WRITE) for name in names]
     for name in names:
         env.edit_login(name, access="ReadOnly")
+
+    def unreported():
+        return [name for name in names if env.status_of(name).reason != "Ready"]
+
     with ThreadPoolExecutor(len(names)) as pool:
-        list(pool.map(env.call, map(env.login_manifest, names)))
-    for name in names:
-        env.settle_login(name)
+        list(pool.map(env.sync_login, names))
+        for _ in names:  # in each round, at least one gets the lock
+            list(pool.map(env.sync_login, unreported()))
+    assert unreported() == []
     assert {env.login_manifest(name)["status"]["access"] for name in names} == {"ReadOnly"}
     assert not any(map(is_alive, sessions))
     assert len(terminations(env)) == len(names)
