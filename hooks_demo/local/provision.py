@@ -68,7 +68,7 @@ def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool
         new["status"] = {HANDLED_ROTATE_NOW: token}
     if has_history:
         _remove_invalid_annotations(new)
-        _state_whole_schemas(new)
+        _state_tables(new)
     result = _converge(environment, new)
     is_held = has_history and not was_provisioned(result)
     if is_held and _ROLE_SETTINGS in manifests.annotations(result):
@@ -80,11 +80,13 @@ def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool
     return result
 
 
-def _state_whole_schemas(obj: Manifest) -> None:
-    """Set allTables where an existing login may omit it, and a new one may not."""
+def _state_tables(obj: Manifest) -> None:
+    """Make the entries explicit that an existing login may have, and a new one may not."""
     for entry in obj["spec"].get("grants") or ():
         if entry.keys().isdisjoint({"tables", "allTables"}):
             entry["allTables"] = True
+        elif entry.get("tables") is None and entry.get("allTables") is None:
+            entry["tables"] = []
 
 
 def _omit_what_this_machine_lacks(environment: LocalEnvironment, tenant: Manifest) -> Manifest:

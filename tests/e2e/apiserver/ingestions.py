@@ -36,13 +36,16 @@ def sql_from_config_map(namespace: str) -> Manifest:
 
 
 @contextmanager
-def druid(operation: Operation, namespace: str, *, seconds: float | None) -> Iterator[DruidServer]:
+def druid(
+    operation: Operation, namespace: str, *, seconds: float | None, tls: bool = True
+) -> Iterator[DruidServer]:
     """Run a Druid simulator, and create a namespace with its Service, Secret and statement.
 
     Args:
         operation: the running installation.
         namespace: the namespace to create.
         seconds: how long a task runs before it succeeds; None for forever.
+        tls: whether it has a certificate, which only this run of the controller trusts.
     """
     admin = operation.administrator
     admin.kubectl("create", "namespace", namespace)
@@ -54,12 +57,13 @@ def druid(operation: Operation, namespace: str, *, seconds: float | None) -> Ite
     admin.kubectl(
         *("create", "configmap", STATEMENTS, "-n", namespace, f"--from-literal=load.sql={query}"),
     )
-    with DruidServer(Behaviour(seconds=seconds), certificate=operation.pod.druid) as server:
-        admin.apply(_router(namespace, server.port))
+    certificate = operation.pod.druid if tls else None
+    with DruidServer(Behaviour(seconds=seconds), certificate=certificate) as server:
+        admin.apply(_router(namespace, server.port, "https" if tls else "http"))
         yield server
 
 
-def _router(namespace: str, port: int) -> Manifest:
+def _router(namespace: str, port: int, scheme: str) -> Manifest:
     meta = {
         "name": "druid-routers",
         "namespace": namespace,
@@ -68,7 +72,7 @@ def _router(namespace: str, port: int) -> Manifest:
     spec = {
         "type": "ExternalName",
         "externalName": "localhost",
-        "ports": [{"name": "https", "port": port}],
+        "ports": [{"name": scheme, "port": port}],
     }
     return {"apiVersion": "v1", "kind": "Service", "metadata": meta, "spec": spec}
 

@@ -1,94 +1,20 @@
 """Secrets survive a restored OpenBao, a broken store and an upgrade, with refreshes running."""
 
 from contextlib import contextmanager
-from pathlib import Path
 from secrets import token_hex
-from tempfile import mkdtemp
 
-import pytest
-
-from hooks.account.secret.external_secret import STALE_REFRESH
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks_demo.servers.openbao import MOUNT
+from tests.e2e.faults.accounts import INTERVAL, TEAM, change_passwords, controller, create_accounts
 from tests.support import history
 from tests.support.accounts.vault_backup import VaultBackup
-from tests.support.cluster import pod, third_party
-from tests.support.cluster.installation import NAMESPACE
-from tests.support.cluster.operation import Operation
-from tests.support.cluster.tenants import create_ready_tenant, log_in, login, run_adopt
+from tests.support.cluster import third_party
+from tests.support.cluster.tenants import log_in, run_adopt
 from tests.support.docs.pages import ROOT
 from tests.support.server.process import until
 
 RELEASE_0_4_0 = "7d054369"
-TEAM = "team-a"
-INTERVAL = 5
-
-
-@pytest.fixture(scope="module")
-def cluster(installation):
-    """An installation with a short refresh interval, in which only the controller is stopped."""
-    admin = installation.administrator
-    directory = Path(mkdtemp(dir=installation.directory))
-    set_env = ("set", "env", f"deployment/{NAMESPACE}", "-n", NAMESPACE)
-    admin.kubectl(*set_env, f"SECRET_REFRESH_INTERVAL={INTERVAL}s")
-    with controller(installation):  # creates the Secrets that Metacontroller reads
-        pass
-    with (
-        third_party.metacontroller(installation, directory),
-        third_party.external_secrets(installation, directory),
-    ):
-        yield installation
-    admin.kubectl(*set_env, "SECRET_REFRESH_INTERVAL-")
-
-
-@contextmanager
-def controller(installation, source=ROOT):
-    deployment = installation.administrator.get("deployment", NAMESPACE, "-n", NAMESPACE)
-    directory = Path(mkdtemp(dir=installation.directory))
-    with pod.running(deployment, directory, installation, source) as running:
-        yield Operation(installation, running)
-
-
-class Account:
-    """A Tenant or a login."""
-
-    def __init__(self, operation, found):
-        self.operation, self.found = operation, found
-        self.target = (found["kind"], manifests.name(found))
-        self.secret_name = found["status"]["credential"]["secretRef"]["name"]
-
-    def get(self, kind):
-        return self.operation.get(kind, self.secret_name, TEAM)
-
-    def annotate(self, *annotations):
-        args = (*self.target, "-n", TEAM, "--overwrite", *annotations)
-        self.operation.administrator.kubectl("annotate", *args)
-
-    def values(self):
-        return self.operation.secret(TEAM, self.secret_name)
-
-    def sync_until(self, reason):
-        def has_reason():
-            self.operation.trigger_sync(*self.target, TEAM)
-            found = self.operation.get(*self.target, TEAM)
-            return manifests.condition(found, "Ready")["reason"] == reason
-
-        until(has_reason)
-
-    def has_pending_refresh(self):
-        child = self.get("externalsecret")
-        return manifests.annotations(child).get(STALE_REFRESH) == child["status"]["refreshTime"]
-
-
-def create_accounts(operation):
-    operation.administrator.apply(*operation.installation.sample("postgresqlinstance-minimal"))
-    operation.await_ready("pginstance", "shared")
-    tenant = create_ready_tenant(operation)
-    reader = login(tenant, access="ReadOnly")
-    operation.administrator.apply(reader)
-    ready = operation.await_ready("pglogin", manifests.name(reader), TEAM)
-    return [Account(operation, tenant), Account(operation, ready)]
 
 
 def periodic_copy(account):
@@ -113,14 +39,6 @@ def await_refreshes(operation, name, count):
         return len(times) > count
 
     until(has_refreshed)
-
-
-def change_passwords(accounts):
-    for account in accounts:
-        before = account.values()["password"]
-        account.annotate(f"{PREFIX}rotate-now={token_hex(4)}")
-        until(lambda: account.values()["password"] != before)  # noqa: B023  called at once
-        account.sync_until("Ready")
 
 
 def test_restored_openbao_leaves_secrets_working_and_is_refilled(cluster):

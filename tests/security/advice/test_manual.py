@@ -348,6 +348,24 @@ def find_pending_revocations(db, find):
     assert ("pgtenant", "team-a", db.env.name) not in db.as_admin(find)
 
 
+@follows("Schemas under Zalando's operator")
+def list_schemas_of_the_operator(db, query):
+    db.as_owner("CREATE SCHEMA metric_helpers")
+    owners = db.as_superuser(query)
+    assert sorted(owners) == [("metric_helpers", db.env.name), ("user_management", "")]
+
+
+@follows("Roles with an operator's name")
+def list_roles_of_an_operator(db, query):
+    rename = "UPDATE tenant_registry.tenant SET role_name = %s WHERE name = %s"
+    before = db.as_admin(query)
+    db.env.query_column(rename, "cnpg_reader", db.env.name)
+    listed = db.as_admin(query)
+    db.env.query_column(rename, db.env.name, db.env.name)
+    assert before == []
+    assert listed == [("team-a", db.env.name, "cnpg_reader")]
+
+
 @follows("The admin role")
 def create_admin(db, create):
     db.as_superuser(create.replace("hooks_admin", "jobs"), "postgres")

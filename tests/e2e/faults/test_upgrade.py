@@ -1,0 +1,84 @@
+"""The changelog's steps, in their order, upgrade each supported release and roll back to it."""
+
+import json
+from contextlib import ExitStack
+
+import pytest
+
+from hooks.core.options import PREFIX
+from hooks.shared import manifests
+from tests.e2e.apiserver import ingestions
+from tests.e2e.faults.accounts import TEAM, change_passwords, controller, create_accounts
+from tests.support import history
+from tests.support.cluster.tenants import login
+from tests.support.docs.pages import ROOT, commands
+from tests.support.initsql import pgo
+
+
+def follow(operation, title):
+    """Run the commands of a part of the changelog's steps, and return the lines that they print."""
+    blocks = commands(title, ROOT / "CHANGELOG.md")
+    # A grep that finds nothing exits with 1.
+    script = "".join(blocks).replace("| grep IdConflict", "| { grep IdConflict || true; }")
+    return [
+        " ".join(line.split()) for line in operation.administrator.run_shell(script).splitlines()
+    ]
+
+
+def create_logins_without_tables(operation, tenant):
+    """Return the line that the changelog's listing should have for each."""
+    expected = []
+    for name, verb, entry, fix in (
+        ("omitted", "create", {}, "allTables: true"),
+        ("null", "create", {"tables": None}, "tables: []"),
+        ("applied-null", "apply", {"tables": None}, "tables: []"),
+    ):
+        manifest = login(tenant, access="Custom", grants=[{"schema": "public", **entry}])
+        manifest["metadata"]["name"] += f"-{name}"
+        operation.administrator.kubectl(verb, "-f", "-", stdin=json.dumps(manifest))
+        expected.append(f"{TEAM}/{manifests.name(manifest)} schema public needs {fix}")
+    return expected
+
+
+@pytest.mark.parametrize("commit", history.UPGRADED)
+def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
+    admin = cluster.administrator
+    history.export(commit, tmp_path, "hooks")
+    admin.apply(pgo.crd())
+    namespace = f"druid-{commit}"
+    with ExitStack() as stack:
+        with controller(cluster, tmp_path) as operation:
+            accounts = create_accounts(operation)
+            change_passwords(accounts)
+            accounts[0].annotate(f"{PREFIX}rotate-now-")
+            implicit = create_logins_without_tables(operation, accounts[0].found)
+            druid = stack.enter_context(
+                ingestions.druid(operation, namespace, seconds=0, tls=False)
+            )
+            for name in ("native-batch", "supervisor"):
+                ingestion = ingestions.sample(name)
+                ingestion["metadata"]["namespace"] = namespace
+                ingestions.submitted(operation, ingestion)
+            supervisor = manifests.name(ingestion)
+            assert set(implicit) <= set(follow(operation, "Security first"))
+        before = [each.values() for each in accounts]
+        submissions = list(druid.submissions)
+        accounts[0].annotate(f"{PREFIX}rotate-now=mistake")
+        listed = follow(operation, "Before the upgrade")
+        assert [line for line in listed if line.startswith("PostgreSQL")] == [
+            f"PostgreSQLTenant {TEAM} {accounts[0].target[1]} mistake"
+        ]
+        assert any(line.startswith(f"{namespace} {supervisor} ") for line in listed)
+        accounts[0].annotate(f"{PREFIX}rotate-now-")
+
+        for source in (ROOT, tmp_path, ROOT):
+            with controller(cluster, source) as operation:
+                for account in accounts:
+                    account.operation = operation
+                    account.sync_until("Ready")
+                assert [each.values() for each in accounts] == before
+                assert druid.submissions == submissions
+                if source == ROOT:
+                    after = follow(operation, "After the upgrade")
+                    assert f"{namespace}/{supervisor}: the spec is valid" in after
+                    assert follow(operation, "For a rollback") == []
