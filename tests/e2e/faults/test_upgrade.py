@@ -7,12 +7,11 @@ import pytest
 
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
-from tests.e2e.apiserver import ingestions
+from tests.e2e.apiserver import ingestions, init_sql_objects
 from tests.e2e.faults.accounts import TEAM, change_passwords, controller, create_accounts
 from tests.support import history
 from tests.support.cluster.tenants import login
 from tests.support.docs.pages import ROOT, commands
-from tests.support.initsql import pgo
 
 
 def follow(operation, title):
@@ -44,7 +43,8 @@ def create_logins_without_tables(operation, tenant):
 def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
     admin = cluster.administrator
     history.export(commit, tmp_path, "hooks")
-    admin.apply(pgo.crd())
+    admin.apply(init_sql_objects.kinds(managed=False))
+    admin.await_crds()
     namespace = f"druid-{commit}"
     with ExitStack() as stack:
         with controller(cluster, tmp_path) as operation:
@@ -62,7 +62,9 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
             supervisor = manifests.name(ingestion)
             assert set(implicit) <= set(follow(operation, "Security first"))
         before = [each.values() for each in accounts]
-        submissions = list(druid.submissions)
+        submitted = [each.id for each in druid.submissions]
+        if commit == history.OLDEST:  # the sample is a schedule, which gets failOnEmptyInsert
+            submitted.append(submitted[-1])
         accounts[0].annotate(f"{PREFIX}rotate-now=mistake")
         listed = follow(operation, "Before the upgrade")
         assert [line for line in listed if line.startswith("PostgreSQL")] == [
@@ -77,7 +79,8 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                     account.operation = operation
                     account.sync_until("Ready")
                 assert [each.values() for each in accounts] == before
-                assert druid.submissions == submissions
+                operation.trigger_sync("druidin", supervisor, namespace)
+                assert [each.id for each in druid.submissions] == submitted
                 if source == ROOT:
                     after = follow(operation, "After the upgrade")
                     assert f"{namespace}/{supervisor}: the spec is valid" in after

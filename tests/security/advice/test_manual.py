@@ -330,6 +330,14 @@ def read_slots_and_sequences(db, catch_up, sequences):
     assert db.as_superuser(statement) == [("5",)]
 
 
+@follows("Move a replication slot")
+def create_and_read_slot(db, catch_up, create):
+    db.as_superuser(create)
+    slots = db.as_superuser(catch_up, "postgres")
+    db.as_superuser("SELECT pg_drop_replication_slot('orders_cdc')")
+    assert (db.fill("orders_cdc"), "pgoutput") in [row[:2] for row in slots]
+
+
 @follows("Close the old server")
 def end_sessions_of_old_server(db, reload, terminate):
     with db.env.session(db.owner) as session:
