@@ -9,7 +9,9 @@ from tests.support.tables import rows
 KEY = "failOnEmptyInsert"
 RUNNING = ("True", "SupervisorRunning")
 NO_NOTE = "the spec is valid"
-NOTE = "an empty run of this schedule deletes its data, because adding failOnEmptyInsert failed. "
+NOTE = (
+    "an empty result of this schedule deletes its data, because adding failOnEmptyInsert failed. "
+)
 
 
 def nightly(**query):
@@ -157,6 +159,42 @@ def test_schedule_that_druid_stops_for_a_failing_update_is_put_back(env):
     assert copy(env) == before
     assert env.condition() == RUNNING
     assert env.message("Accepted").startswith(NOTE)
+
+
+@rows(
+    ("failures", "faults"),
+    {
+        "the put-back fails too": (2, []),
+        "Druid fails for several syncs": (5, []),
+        "the response is lost": (1, [Fault("POST", "/supervisor", status=504, processed=True)]),
+    },
+)
+def test_schedule_that_an_attempt_has_stopped_runs_again(env, failures, faults):
+    run_unguarded(env)
+    respond = env.druid.respond
+    errors = iter(["the metadata store is down"] * failures)
+
+    def fail_at_first(request):
+        env.druid.behaviour.creation_error = next(errors, "") if request.method == "POST" else ""
+        return respond(request)
+
+    env.druid.respond = fail_at_first
+    env.druid.faults.extend(faults)
+    writes(env)
+    writes(env)
+    assert env.condition() == RUNNING
+    assert context(env)[KEY] is True
+    assert env.message("Accepted") == NO_NOTE
+
+
+def test_schedule_that_is_terminated_after_a_refusal_is_not_put_back(env):
+    run_unguarded(env)
+    env.druid.faults.append(Fault("POST", "/supervisor", status=403))
+    env.settle()
+    env.terminate_by_hand()
+    count = writes(env)
+    assert count == 0
+    assert env.condition() == ("False", "SupervisorLost")
 
 
 @rows(("arrives", "expected"), {"response is lost": (True, 1), "request is lost": (False, 2)})

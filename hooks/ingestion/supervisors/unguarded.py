@@ -2,23 +2,28 @@
 
 Druid's own copy is submitted, not the object's spec, so that edits from the console and a
 suspension stay. A refusal is recorded in the run's warning, which also ends the attempts.
+Druid stops a supervisor before it updates it, so one that is missing after an attempt is put back.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.clients.druid.values import Document
+from hooks.clients.druid.values import Declined, Document
 from hooks.core.errors import EffectError, Unavailable
 from hooks.core.messages import failure
 from hooks.ingestion import guards
 from hooks.ingestion.facts import Facts
+from hooks.ingestion.runs import Run
 from hooks.ingestion.spec.document import write
 
-_NOTE = "an empty run of this schedule deletes its data"
+_NOTE = "an empty result of this schedule deletes its data"
 """A stored format: how the warning of a run begins after the attempt has failed."""
+_UNCONFIRMED = f"adding {guards.FAIL_ON_EMPTY} is not confirmed, and may have stopped the schedule"
+"""A stored format: the warning of a run from an attempt until its outcome has been read."""
 _FIX = f"set spec.context.{guards.FAIL_ON_EMPTY} to true in the ingestion spec"
 
 
@@ -27,7 +32,13 @@ def observe(copy: Document, facts: Facts) -> Facts:
     is_schedule = copy.get("type") == "scheduled_batch"  # other copies may lack their secrets
     if is_schedule and guards.is_needed(copy) and guards.is_needed(facts.desired.document):
         return replace(facts, unguarded=copy)
-    return _with_warning(facts, "") if _has_note(facts) else facts
+    is_outdated = _has_note(facts) or is_unconfirmed(facts.run)
+    return _with_warning(facts, "") if is_outdated else facts
+
+
+def is_unconfirmed(run: Run) -> bool:
+    """Return whether an attempt may have stopped the run's supervisor."""
+    return run.warning == _UNCONFIRMED
 
 
 def is_attempt_due(facts: Facts) -> bool:
@@ -39,19 +50,25 @@ def add_guard(facts: Facts, druid: Cluster, read_again: Callable[[Facts], Facts]
     """Submit the copy with the guard, and return the new facts.
 
     Raises:
-        Unavailable: Druid has not evaluated the request, or its response was lost.
+        Unavailable: Druid has not evaluated the request.
     """
     id_ = facts.run.id
     copy = facts.unguarded or {}
     if facts.supervisor is not None:  # a submission erases Druid's evidence of a failed run
         facts = replace(facts, recorded_state=facts.supervisor.detailed_state)
-    refusal = _submit(guards.guarded(copy), id_, druid)
+    facts = _with_warning(facts, _UNCONFIRMED)
+    try:
+        refusal = _submit(guards.guarded(copy), id_, druid)
+    except Declined:
+        raise
+    except Unavailable as error:
+        return replace(facts, druid_error=error)
     facts = read_again(facts)
-    is_read = facts.druid_error is None
-    if refusal and is_read and facts.supervisor is None:  # Druid stops it before an update
-        _submit(copy, id_, druid)
+    if refusal and facts.previous_spec:
+        with suppress(Unavailable):  # the next step puts it back too
+            _submit(copy, id_, druid)
         facts = read_again(facts)
-    if not refusal and (facts.unguarded is None or not is_read):
+    if facts.unguarded is None:
         return facts
     problem = refusal or "Druid has not kept the key"
     context = f"{_NOTE}, because adding {guards.FAIL_ON_EMPTY} failed"
