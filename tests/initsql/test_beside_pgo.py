@@ -110,7 +110,7 @@ def test_script_that_pgo_has_run_is_not_run_again_for_the_annotation(env, server
     edit(env.cluster, POSTGRES_CLUSTER, requested, lambda one: _annotations(one).update(ANNOTATED))
     env.settle()
     assert env.state().reason == "InvalidSpec"
-    assert env.state().message.endswith("Remove the annotation")
+    assert env.state().message.endswith("remove the annotation")
 
     edit(env.cluster, POSTGRES_CLUSTER, requested, lambda one: _annotations(one).pop(FROM))
     env.settle()

@@ -189,7 +189,7 @@ SAME_SCRIPT = {"databaseInitSQL": {"name": "seed", "key": "init.sql"}}
     [
         (None, "Remove that field."),
         ("older", "Remove that field."),
-        ("seed", "Remove the annotation"),
+        ("seed", "remove the annotation"),
     ],
     ids=["not run", "another has run", "run by PGO"],
 )
