@@ -6,13 +6,18 @@ together with the grants, whereas the status can be lost, or be newer than a res
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 
 from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Access, LoginAccess, Privileges, Row
 from hooks.clients.postgres.privileges import plan
 from hooks.clients.postgres.privileges.applied import AppliedSpec
+from hooks.clients.postgres.privileges.owner import OwnerSession
+from hooks.clients.postgres.privileges.progress import Progress
+from hooks.core.errors import EffectError
 from hooks.login.facts import LoginFacts
 from hooks.login.owner import as_owner
 
@@ -60,9 +65,12 @@ def must_withdraw(facts: LoginFacts, *, has_excess: bool) -> bool:
         return False
     if has_excess or row.access == "ReadWrite":
         return True
-    # A role can make the read of its privileges fail, which must not let it keep them.
-    is_unread = not isinstance(facts.privileges, Privileges)
-    is_unfinished = row.access is None or applied_spec(facts).is_withdrawing
+    applied = applied_spec(facts)
+    # A role can make the read of its privileges fail, which must not let it keep them. A list
+    # without a record has probably not been edited, so it waits for a read.
+    is_unrecorded_list = applied.digest == _UNKNOWN and row.access == facts.access.name
+    is_unread = not (isinstance(facts.privileges, Privileges) or is_unrecorded_list)
+    is_unfinished = row.access is None or applied.is_withdrawing
     return row.is_migrated and (is_unread or is_unfinished)  # only the record ends either
 
 
@@ -121,21 +129,37 @@ class WithdrawAccess:
         level = None if self.is_change else row.access
         only_revokes = self.applied.only_revokes and access.name == "ReadOnly"
         begun = AppliedSpec(self.applied.digest, is_withdrawing=True, only_revokes=only_revokes)
-        with as_owner(self.owner, row.role, session) as owner:
+
+        def begin() -> None:
             if (level, begun) != (row.access, row.rotation.applied):
                 record_change(row, level, begun, session)
-            revoked = owner.revoke_excess(access, lists_creators=self.is_change)
+
+        with as_owner(self.owner, row.role, session) as owner:
+            progress = Progress(begin)
+            creators = self._revoke(owner, progress, lists_creators=self.is_change)
             # Nothing shows what an interrupted sync has revoked.
-            owner.end_holders(access, None if self.applied.is_withdrawing else revoked.objects)
+            owner.end_holders(access, None if self.applied.is_withdrawing else progress.revoked)
             # Only now, because the login can be a creator, and must not gain time by that.
-            if revoked.creators:
+            if creators:
                 # The wait can fail for as long as a migration runs, and its retries end nothing.
                 record_change(row, level, replace(begun, is_withdrawing=False), session)
-                owner.wait_for_creators(revoked.creators)
-                record_change(row, level, begun, session)
-                owner.end_holders(access, owner.revoke_excess(access).objects)
+                owner.wait_for_creators(creators)
+                progress = Progress(partial(record_change, row, level, begun, session))
+                self._revoke(owner, progress, lists_creators=False)
+                owner.end_holders(access, progress.revoked)
         if only_revokes and row.rights_in == self.owner.database_oid:
             record_complete(row, access, self.owner, session)
         else:
             withdrawn = AppliedSpec(access.digest, only_revokes=only_revokes)
             record_change(row, level, withdrawn, session)
+
+    def _revoke(
+        self, owner: OwnerSession, progress: Progress, *, lists_creators: bool
+    ) -> list[str]:
+        """Revoke. If that fails for one object, the holders of the others are still ended."""
+        try:
+            return owner.revoke_excess(self.access, progress, lists_creators=lists_creators)
+        except EffectError:
+            with suppress(EffectError):
+                owner.end_holders(self.access, progress.revoked)
+            raise

@@ -312,6 +312,42 @@ def test_revoke_that_fails_ends_no_transaction_until_it_succeeds(env, login, lea
     assert not is_alive(session)
 
 
+def test_revoke_that_fails_for_one_table_ends_only_the_holders_of_the_others(env, login, leaver):
+    env.as_owner("CREATE SCHEMA closed; CREATE TABLE closed.other ()")
+    holder = begin(leaver, login, WRITE)
+    other = begin(leaver, login, "INSERT INTO closed.other DEFAULT VALUES")
+    env.as_owner(f"REVOKE USAGE ON SCHEMA closed FROM {env.name}")
+    set_access(env, "ReadOnly")
+    assert "the owner lacks USAGE on schema closed" in env.status_of("reader").message
+    assert not is_alive(holder)
+    assert is_alive(other)
+
+
+@pytest.mark.exhaustive
+@rows(
+    ("change", "reason"),
+    {
+        "no record": (lambda env: change_row(env, "rotation = NULL"), "Ready"),
+        "a widening": (
+            lambda env: env.edit_login("reader", grants=[*VIEW, *INVOICES]),
+            "ProvisioningFailed",
+        ),
+    },
+)
+def test_failed_read_of_the_privileges_ends_no_transaction(env, login, leaver, change, reason):
+    set_access(env, VIEW)
+    report = begin(leaver, login, READ_VIEW)
+    change(env)
+    with env.session(env.postgres.superuser) as vacuum:
+        vacuum.execute("BEGIN; LOCK pg_default_acl")
+        env.sync_login()
+    assert env.status_of("reader").reason == reason
+
+    env.settle_login()
+    assert match_reason(env) == "AsSpecified"
+    assert is_alive(report)
+
+
 def test_wait_for_a_migration_ends_holders_first_and_at_the_end_but_not_at_retries(
     env, login, leaver, monkeypatch
 ):
