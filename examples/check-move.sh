@@ -126,7 +126,7 @@ list_relations() {
 SELECT concat_ws('.', kind, encode(textsend(nspname::text), 'hex'), encode(textsend(relname::text), 'hex')),
   kind, regexp_replace(format('%I.%I.%I', current_database(), nspname, relname), '[[:cntrl:]]', '?', 'g'),
   CASE WHEN relkind = 'r' AND (relpersistence = 'p' OR :'route' = 'dump') THEN pg_relation_size(c.oid) > 0 END,
-  pg_stat_get_live_tuples(c.oid) > 0 OR pg_stat_get_dead_tuples(c.oid) = 0 AND reltuples <> 0
+  pg_stat_get_live_tuples(c.oid) > 0 OR reltuples > 0 OR pg_stat_get_dead_tuples(c.oid) = 0 AND reltuples < 0
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace,
   LATERAL (SELECT CASE relkind WHEN 'S' THEN 'sequence' ELSE 'table' END) k (kind)
 WHERE relkind IN ('r', 'p', 'S') AND relpersistence <> 't' AND c.oid >= 16384

@@ -101,6 +101,20 @@ def test_missing_relations_and_lost_rows_stop_the_switch_until_accepted(new, com
     assert accepted.returncode == 0
 
 
+def test_lost_rows_are_named_although_the_statistics_began_again(old, new, compare):
+    """After a failover, one UPDATE counts as a dead row and no live one."""
+    dead = "SELECT n_dead_tup FROM pg_stat_user_tables WHERE relname = 'items'"
+    old.sql("ANALYZE items", database="shop")
+    old.sql("SELECT pg_stat_reset_single_table_counters('items'::regclass)", database="shop")
+    old.sql("UPDATE items SET id = id", database="shop")
+    until(lambda: old.sql(dead, database="shop") == [(1,)])
+    new.sql("TRUNCATE items", database="shop")
+
+    result = compare("--route=dump")
+
+    assert losses(result) == ["rows of shop.public.items"]
+
+
 def test_database_that_is_missing_or_unreadable_stops_the_switch(old, new, compare, tmp_path):
     new.sql("ALTER DATABASE shop ALLOW_CONNECTIONS false")
     old.sql(sql.SQL("CREATE DATABASE {}").format(sql.Identifier(ODD)))
