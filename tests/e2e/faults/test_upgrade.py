@@ -83,5 +83,5 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                 assert [each.id for each in druid.submissions] == submitted
                 if source == ROOT:
                     after = follow(operation, "After the upgrade")
-                    assert f"{namespace}/{supervisor}: the spec is valid" in after
+                    assert f"{namespace}/{supervisor} Ready=True: the spec is valid" in after
                     assert follow(operation, "For a rollback") == []
