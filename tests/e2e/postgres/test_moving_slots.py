@@ -121,7 +121,7 @@ def test_consumer_gets_each_change_once(old, new, tmp_path, route):
         until(lambda: "after" in received(output))
 
     actions = {
-        "admit the consumer's role": partial(load_rules, old, rules),
+        "admit only the consumer's roles": partial(load_rules, old, rules),
         "until the consumer has caught up": drain,
         "Stop the consumer": consumer.close,
         "Directly before [the switch]": partial(finish_copy, old, new, route),

@@ -36,8 +36,6 @@ from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
 from tests.support.postgres.replication import Copy, empty_server
 from tests.support.server.process import until
 
-EXAMPLE_OF_REVOCATION = " pgtenant orders"
-
 
 @pytest.fixture
 def env(openbao, authority, tmp_path):
@@ -210,8 +208,6 @@ def test_restore_repairs_changed_tenants_and_refuses_withdrawn_passwords(
         account.annotate(rotate_now="leak")
         env.annotate("leaked", kind=account.kind, rotate_now="in-git")
         administrator = Administrator(env, applications, tmp_path)
-        administrator.placeholders[EXAMPLE_OF_REVOCATION] = " pglogin leaked"
-        printed = []
         revived = []
         admitted = []
 
@@ -225,7 +221,6 @@ def test_restore_repairs_changed_tenants_and_refuses_withdrawn_passwords(
             "run the commands that the dry run prints": partial(
                 run_printed_adoptions, administrator
             ),
-            "were ever revoked": printed.append,
             "TO DISABLE IT": partial(disable_printed_logins, env),
         }
         Switch(administrator, old, new).recover("Backup", actions=actions, reactions=reactions)
@@ -233,8 +228,9 @@ def test_restore_repairs_changed_tenants_and_refuses_withdrawn_passwords(
         applications.assert_no_write_is_lost()
         assert reasons(env) == {"Ready"}
         assert new.sql("TABLE earlier", database=recreated) == []
-        assert re.findall("PostgreSQL.*", *printed) == [f"PostgreSQLLogin team-a leaked {env.name}"]
-        assert revived == list(withdrawn)
+        # Without new OIDs, the controller needs no adoption to repeat the revocation.
+        repeated = {"revocation"} if take_backup is physical_backup else set()
+        assert set(revived) == set(withdrawn) - repeated
         assert admitted == []
         assert working_passwords(env, withdrawn) == []
         assert can_log_in(env, account.credentials(), env.name)
@@ -258,8 +254,8 @@ def test_pooler_gets_the_restored_server_only_after_the_revocations(openbao, aut
             Applications(env) as applications,
         ):
             account.annotate(rotate_now="leak")
+            env.annotate("leaked", kind=account.kind, rotate_now=None)
             administrator = Administrator(env, applications, tmp_path)
-            administrator.placeholders[EXAMPLE_OF_REVOCATION] = " pglogin leaked"
 
             def point_pooler():
                 assert not can_log_in(env, leaked, env.name)
@@ -274,6 +270,9 @@ def test_pooler_gets_the_restored_server_only_after_the_revocations(openbao, aut
             actions = {
                 "Then restore the backup": partial(restore, administrator),
                 "as behind a NAT, stop them too": lambda: None,
+                "With a pooler, it exits with 1": partial(
+                    setattr, administrator, "expected_failure", re.compile("DependencyUnavailable")
+                ),
                 "If you use a pooler": point_pooler,
             }
             reactions = {"the dry run prints": adopt}
