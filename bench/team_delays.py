@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import statistics
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -17,6 +18,8 @@ from tests.support.server.process import children_of
 
 OTHER_TEAM, OTHER_INSTANCE = "team-b", "other"
 _SECONDS = "seconds for a new Tenant"
+_SAMPLES_ALONE = 15
+"""One sample varies by far more than the tenth that a comparison should show."""
 
 
 def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) -> Figures:
@@ -30,9 +33,13 @@ def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) 
     return {"seconds until all are Ready": seconds} | usage.cpu_seconds() | usage.per_tenant(count)
 
 
-def alone(cluster: Installation) -> Figures:
-    """Create one Tenant while nothing else happens."""
-    return {_SECONDS: create_ready(cluster, tenants(1))}
+def alone(cluster: Installation, log: Path) -> Figures:
+    """Create Tenants one at a time while nothing else happens, and take the median."""
+    samples = []
+    for _ in range(_SAMPLES_ALONE):
+        await_quiet(log)
+        samples.append(create_ready(cluster, tenants(1)))
+    return {"milliseconds for a new Tenant": 1000 * statistics.median(samples)}
 
 
 def with_logins(cluster: Installation, count: int) -> Figures:
