@@ -60,6 +60,12 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                 ingestion["metadata"]["namespace"] = namespace
                 ingestions.submitted(operation, ingestion)
             supervisor = manifests.name(ingestion)
+            labelled = init_sql_objects.postgres_cluster("labelled", managed=False)
+            labelled["metadata"] |= {
+                "namespace": namespace,
+                "labels": {f"{PREFIX}init-sql": "composite"},
+            }
+            admin.apply(labelled)
             assert set(implicit) <= set(follow(operation, "Security first"))
         before = [each.values() for each in accounts]
         submitted = [each.id for each in druid.submissions]
@@ -70,7 +76,8 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
         assert [line for line in listed if line.startswith("PostgreSQL")] == [
             f"PostgreSQLTenant {TEAM} {accounts[0].target[1]} mistake"
         ]
-        assert any(line.startswith(f"{namespace} {supervisor} ") for line in listed)
+        for name in (supervisor, "labelled"):
+            assert any(line.startswith(f"{namespace} {name} ") for line in listed)
         accounts[0].annotate(f"{PREFIX}rotate-now-")
 
         for source in (ROOT, tmp_path, ROOT):
