@@ -2,6 +2,7 @@
 
 from hooks.clients.postgres.privileges import owner
 from tests.support.accounts.environment import try_sql
+from tests.support.accounts.privileges import close_public_schema
 from tests.support.accounts.rotation import Account
 from tests.support.postgres.sqlstates import SUCCEEDED
 
@@ -14,6 +15,7 @@ READ_VIEW = "TABLE summary"
 def create_writer(env, monkeypatch):
     """Create the objects of those statements, and a ReadWrite login with a short grace period."""
     monkeypatch.setattr(owner, "_GRACE_SECONDS", 0.01)
+    close_public_schema(env)
     env.as_owner(
         'CREATE TABLE "Pay day" (id int, amount int); CREATE SEQUENCE numbers',
         'CREATE VIEW summary AS SELECT count(*) FROM "Pay day"',
