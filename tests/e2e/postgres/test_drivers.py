@@ -30,8 +30,8 @@ TABLE = {
 }
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
 VERIFIES = "; verifies a CA that you pass"
-JDBC = "org.postgresql:postgresql:42.7.8"
-COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy"
+JDBC = "org.postgresql:postgresql:42.7.15"
+COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy"
 
 BUILD = {
     "java": f"mvn -B -q {COPY} -Dartifact={JDBC} -DoutputDirectory=. -Dmdep.stripVersion",
