@@ -1,5 +1,5 @@
 # The base image is pinned by tag; a registry mirror may pin it further by digest.
-ARG BASE_IMAGE=docker.io/library/python:3.13-slim-bookworm
+ARG BASE_IMAGE=docker.io/library/python:3.14-slim-bookworm
 
 FROM $BASE_IMAGE AS build
 # Read by pip. It must not contain a login, because builders record their arguments.

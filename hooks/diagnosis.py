@@ -11,7 +11,7 @@ from typing import Literal
 from hooks.clients import Kubernetes, Resource
 from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING, Condition, ready_from_status
-from hooks.core.decision import A, Act, Decision, F, Gate, Met, Wait
+from hooks.core.decision import Act, Decision, Gate, Met, Wait
 from hooks.core.errors import Remedy
 from hooks.core.messages import sentences
 from hooks.shared import manifests
@@ -143,7 +143,7 @@ def invalid(reason: str, problems: Sequence[str]) -> Diagnosis:
     return Diagnosis(Condition(READY, "False", reason, sentences(*problems)))
 
 
-def of_decision(
+def of_decision[F, A](
     gates: Sequence[Gate[F, A]], decision: Decision[A], manifest: Manifest, now: datetime
 ) -> Diagnosis:
     """Return the diagnosis for a decision."""
@@ -156,7 +156,7 @@ def of_decision(
     return with_next_attempt(why, decision, manifest)
 
 
-def with_next_attempt(why: Diagnosis, decision: Decision[A], manifest: Manifest) -> Diagnosis:
+def with_next_attempt[A](why: Diagnosis, decision: Decision[A], manifest: Manifest) -> Diagnosis:
     """Add what the next sync does, where the status does not show that."""
     match decision.verdict:
         case Act(message=doing) if why.ready.status != "False":
@@ -191,7 +191,7 @@ def with_unchecked(why: Diagnosis, gate: str, cause: str) -> Diagnosis:
     return replace(why, steps=noted, ready=replace(why.ready, message=message))
 
 
-def gate_steps(gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step, ...]:
+def gate_steps[F, A](gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step, ...]:
     """Return the state of every gate."""
     names = [gate.name for gate in gates]
     held = names.index(decision.gate) if decision.gate else len(names)

@@ -184,7 +184,7 @@ def _text(secret: Manifest, key: str) -> str:
     if text is None:
         try:
             text = base64.b64decode(_part(secret, "data").get(key, "")).decode()
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return ""
     return str(text).removesuffix("\n").removesuffix("\r")
 

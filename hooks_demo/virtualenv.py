@@ -14,11 +14,10 @@ from pathlib import Path
 from hooks_demo.requirements import INTERRUPTED
 from hooks_demo.servers.programs import NotDownloaded, programs
 
-VERSIONS = ("3.13", "3.12", "3.11", "3.14")
-"""Those for which cel-expr-python has wheels. The first is that of the image, and is preferred.
-Capping requires-python instead would keep the plugin from installing on a newer Python."""
+PYTHON_VERSION = "3.14"
+"""The newest Python for which cel-expr-python has wheels."""
 
-_NEEDED = "Python 3.11 to 3.14, with its module venv"
+_NEEDED = f"Python {PYTHON_VERSION}, with its module venv"
 # A free-threaded build, which has a flag, lacks wheels too.
 _PROBE = "import sys, venv; print('%d.%d' % sys.version_info[:2] + sys.abiflags)"
 _SITE_PACKAGES = "import sysconfig; print(sysconfig.get_path('purelib'))"
@@ -34,7 +33,7 @@ def _output(*command: str | Path) -> str | None:
 
 
 def _is_supported(python: str | Path) -> bool:
-    return _output(python, "-c", _PROBE) in VERSIONS
+    return _output(python, "-c", _PROBE) == PYTHON_VERSION
 
 
 def _is_usable(environment: Path) -> bool:
@@ -52,7 +51,7 @@ def _download() -> Path | None:
         if _output(python, "-m", "hooks_demo.requirements", "py-rattler") is None:
             return None
         try:
-            return programs(f"python={VERSIONS[0]}", python=python) / "python"
+            return programs(f"python={PYTHON_VERSION}", python=python) / "python"
         except NotDownloaded:
             return None
 
@@ -61,13 +60,13 @@ def main(path: Path) -> int:
     """Create the environment unless a usable one exists, and return the exit code."""
     if _is_usable(path):
         return 0
-    candidates = (sys.executable, *(f"python{version}" for version in VERSIONS))
+    candidates = (sys.executable, f"python{PYTHON_VERSION}")
     python: str | Path | None = next(filter(_is_supported, candidates), None)
     if python is None and sys.version_info < _OLDEST_FOR_DOWNLOAD:
         sys.stderr.write("Python 3.10 or later is needed; set PYTHON=/path/to/python3\n")
         return 1
     if python is None:
-        print(f"Getting Python {VERSIONS[0]} from conda-forge", flush=True)  # noqa: T201  for make
+        print(f"Getting Python {PYTHON_VERSION} from conda-forge", flush=True)  # noqa: T201  for make
         python = _download()
     if python is None:
         fix = f"install {_NEEDED}, and run make with PYTHON=/path/to/python3"

@@ -11,9 +11,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         from metalocal import cli  # noqa: PLC0415  to report a missing dependency
     except ModuleNotFoundError as error:
-        fix = (
-            "with Python 3.11 to 3.14, run pip install '.[demo]' or pipx install --force '.[demo]'"
-        )
+        fix = "with Python 3.14, run pip install '.[demo]' or pipx install --force '.[demo]'"
         sys.stderr.write(f"metalocal: {error}: in a checkout of database-hooks, {fix}\n")
         return 2
     return cli.main(argv)

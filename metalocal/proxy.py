@@ -79,7 +79,7 @@ class _Proxy:
             call = json.loads(request.body)
             parent = call.get("parent") or call["object"]
             identity = (parent["kind"].lower(), manifests.namespace(parent), manifests.name(parent))
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             return  # a probe, not a call from Metacontroller
         name = "-".join([*filter(None, identity), request.path.strip("/").replace("/", "-")])
         self._recorder.write(name, request.path, call, response.status_code, response.content)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from hooks import diagnosis
 from hooks.account.credential.gates import unreadable
-from hooks.account.facts import AccountFacts, F
+from hooks.account.facts import AccountFacts, Observed
 from hooks.account.rotation import status as rotation_status
 from hooks.account.secret.facts import secret_credentials
 from hooks.account.status import with_product_name
@@ -20,7 +20,9 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 
-def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Services) -> Diagnosis:
+def diagnose[F: Observed](
+    sync: AccountSync[F], facts: F, manifest: Manifest, services: Services
+) -> Diagnosis:
     """Diagnose an object from what its sync would decide."""
     decision = with_product_name(evaluate(sync.gates, facts), services.credentials)
     result = diagnosis.of_decision(sync.gates, decision, manifest, services.now)

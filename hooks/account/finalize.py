@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from hooks import diagnosis
 from hooks.account import status
@@ -22,11 +21,9 @@ from hooks.diagnosis import Diagnosis
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-D = TypeVar("D")
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Finalizer(Generic[D]):
+class Finalizer[D]:
     """Deletes the objects of one kind.
 
     Attributes:

@@ -17,7 +17,7 @@ from hooks.account.spec import AccountSpec, Config
 from hooks.clients import CredentialStore, Row
 from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING, Condition
-from hooks.core.decision import A, Decision, Met, Stuck, Wait
+from hooks.core.decision import Decision, Met, Stuck, Wait
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -63,7 +63,7 @@ def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[obje
     return decision if report.has_failed(parent) else replace(decision, reasons=frozenset())
 
 
-def with_product_name(decision: Decision[A], store: CredentialStore) -> Decision[A]:
+def with_product_name[A](decision: Decision[A], store: CredentialStore) -> Decision[A]:
     """Return the decision with a message or warning that names Vault, if the server is one."""
     if isinstance(decision.verdict, Met):
         note = store.reword(decision.verdict.note)

@@ -21,10 +21,8 @@ def create_tls_context(*, cafile: str | None = None, cadata: str | None = None) 
         OSError: the file does not exist or contains no certificate.
     """
     context = ssl.create_default_context(cafile=cafile, cadata=cadata)
-    # Since 3.13, Python requires certificate extensions that many private CAs omit.
+    # By default, Python requires certificate extensions that many private CAs omit.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    # Trust an intermediate CA without its root, as Go does, and Python since 3.13.
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return context
 
 

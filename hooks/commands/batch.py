@@ -60,7 +60,7 @@ def _read_targets() -> list[list[str]]:
         raise ValueError(f"the input is larger than {_MAX_INPUT_MIB} MiB")
     try:
         targets = json.loads(line)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         targets = None
     if not (isinstance(targets, list) and all(map(_is_words, targets))):
         raise ValueError("the input must be one line with a JSON list of lists of strings")

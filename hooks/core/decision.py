@@ -10,16 +10,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import wraps
-from typing import Generic, TypeVar
 
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, MAX_BACKOFF_TRANSIENT, RECONCILING
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Remedy, Unavailable
 from hooks.core.messages import failure, sentences
-
-A = TypeVar("A")
-A_co = TypeVar("A_co", covariant=True)
-F = TypeVar("F")
-F_contra = TypeVar("F_contra", contravariant=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +27,7 @@ class Met:
 
 
 @dataclass(frozen=True, slots=True)
-class Act(Generic[A_co]):
+class Act[A]:
     """An action is needed to meet the gate.
 
     Example: the database is missing, so the gate asks for `CreateDatabase`, with a message such as
@@ -46,7 +40,7 @@ class Act(Generic[A_co]):
         states_problem: the message instead states the problem that the action repairs.
     """
 
-    action: A_co
+    action: A
     reason: str
     message: str
     states_problem: bool = False
@@ -132,11 +126,11 @@ class Stuck:
     remedy: Remedy | None = None
 
 
-Verdict = Met | Act[A] | Wait | Stuck
+type Verdict[A] = Met | Act[A] | Wait | Stuck
 
 
 @dataclass(frozen=True, slots=True)
-class Gate(Generic[F_contra, A]):
+class Gate[F, A]:
     """One requirement of a resource.
 
     Attributes:
@@ -147,7 +141,7 @@ class Gate(Generic[F_contra, A]):
     """
 
     name: str
-    check: Callable[[F_contra], Verdict[A]]
+    check: Callable[[F], Verdict[A]]
     phase: str = ""
     reasons: frozenset[str] = frozenset()
 
@@ -156,14 +150,14 @@ class Gate(Generic[F_contra, A]):
         """The first line of the check's docstring, which `hooks why` shows."""
         return (self.check.__doc__ or "").partition("\n")[0]
 
-    def on(self, select: Callable[[F], F_contra]) -> Gate[F, A]:
+    def on[Whole](self, select: Callable[[Whole], F]) -> Gate[Whole, A]:
         """Return this gate for larger facts, from which `select` picks the part that it checks."""
         selected = wraps(self.check)(lambda facts: self.check(select(facts)))
         return Gate(self.name, selected, self.phase, self.reasons)
 
 
 @dataclass(frozen=True, slots=True)
-class Decision(Generic[A_co]):
+class Decision[A]:
     """The result of evaluating the gates.
 
     Attributes:
@@ -175,17 +169,17 @@ class Decision(Generic[A_co]):
 
     phase: str
     gate: str
-    verdict: Verdict[A_co]
+    verdict: Verdict[A]
     reasons: frozenset[str] = frozenset()
 
-    def reworded(self, reword: Callable[[str], str]) -> Decision[A_co]:
+    def reworded(self, reword: Callable[[str], str]) -> Decision[A]:
         """Return the decision with a rewritten message."""
         if isinstance(self.verdict, Met):
             return self
         return replace(self, verdict=replace(self.verdict, message=reword(self.verdict.message)))
 
     @property
-    def action(self) -> A_co | None:
+    def action(self) -> A | None:
         """The requested action, if any."""
         return self.verdict.action if isinstance(self.verdict, Act) else None
 
@@ -205,7 +199,7 @@ class Decision(Generic[A_co]):
         return MAX_BACKOFF_MANUAL if isinstance(self.verdict, Stuck) else MAX_BACKOFF_TRANSIENT
 
 
-def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
+def decide[F, A](gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
     """Evaluate the gates in order, and stop at the first that is not met."""
     phase = ""
     notes = []

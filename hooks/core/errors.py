@@ -18,11 +18,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from enum import Enum, auto
-from typing import TypeVar
 
 from hooks.core.messages import failure
-
-T = TypeVar("T")
 
 
 class Remedy(Enum):
@@ -135,7 +132,7 @@ class Taken(EffectError):
     reason = "Conflict"
 
 
-def read_or_error(read: Callable[[], T]) -> T | EffectError:
+def read_or_error[T](read: Callable[[], T]) -> T | EffectError:
     """Return the result of a read, or its error as a value."""
     try:
         return read()

@@ -6,13 +6,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from difflib import get_close_matches
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
-
-T = TypeVar("T")
 
 PREFIX = "database.ddupan.top/"
 MAX_VALUE = 16 * 1024
@@ -23,7 +21,7 @@ MAX_COMPARED = 100
 """Maximum number of unknown annotations that are checked for misspellings."""
 
 
-def option(parse: Callable[[str], T], *, limit: int = MAX_VALUE, guesses: str = "") -> T | None:
+def option[T](parse: Callable[[str], T], *, limit: int = MAX_VALUE, guesses: str = "") -> T | None:
     """Declare an option, which is None if its annotation is absent or invalid.
 
     The annotation has the field's name, with hyphens. `parse` raises ValueError with the fix.

@@ -26,11 +26,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from hooks.core.errors import EffectError, read_or_error
-
-T = TypeVar("T")
 
 
 class _Marker(Enum):
@@ -57,13 +55,13 @@ ABSENT: Final = Absent.ABSENT
 
 
 @dataclass(frozen=True, slots=True)
-class Found(Generic[T]):
+class Found[T]:
     """A value that was read, and that Python could take for false."""
 
     value: T
 
 
-def read_or_absent(read: Callable[[], T | None]) -> T | Absent | EffectError:
+def read_or_absent[T](read: Callable[[], T | None]) -> T | Absent | EffectError:
     """Return the result of a read, ABSENT if it found nothing, or its error as a value."""
     result = read_or_error(read)
     return ABSENT if result is None else result

@@ -11,18 +11,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Generic, TypeVar
 
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Evidence, Stuck, Wait, failed
 from hooks.core.errors import EffectError, OutOfTime, Taken
 
-A = TypeVar("A")
-F = TypeVar("F")
-
 
 @dataclass(frozen=True, slots=True)
-class ReconcileResult(Generic[F, A]):
+class ReconcileResult[F, A]:
     """The last facts and decision; the verdict is still an Act if time ran out.
 
     Attributes:
@@ -35,7 +31,7 @@ class ReconcileResult(Generic[F, A]):
 
 
 @dataclass(frozen=True, slots=True)
-class Reconciliation(Generic[F, A]):
+class Reconciliation[F, A]:
     """The steps of a reconciliation.
 
     Attributes:
@@ -55,7 +51,7 @@ class Reconciliation(Generic[F, A]):
     writes_expected: bool = False
 
 
-def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
+def reconcile[F, A](parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     """Run the loop until no action is needed, one fails or repeats, or time runs out."""
     if parts.lock is None:
         return _converge(parts)
@@ -72,13 +68,13 @@ def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
         return ReconcileResult(facts, replace(decision, verdict=failed(error, decision.verdict)))
 
 
-def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
+def _busy[F, A](parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
     """Report no result: the lock's holder was writing while these facts were read."""
     held = Wait(RECONCILING, "another request is reconciling this object", evidence=Evidence.NONE)
     return ReconcileResult(facts, replace(parts.decide(facts), verdict=held), busy=True)
 
 
-def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
+def _converge[F, A](parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     """Act until nothing is left to do. Two rules keep the result true and the loop finite.
 
     Success is reported only from facts that were read after the last action. The facts that an

@@ -18,7 +18,7 @@ from hooks.core.conditions import (
     seconds_in_state,
     set_conditions,
 )
-from hooks.core.decision import A, Act, Decision, Evidence, Met, Stuck, Wait
+from hooks.core.decision import Act, Decision, Evidence, Met, Stuck, Wait
 from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest, condition, generation
@@ -37,7 +37,7 @@ _MAX_SYNC_REQUEST = 253
 OVERDUE = "this has taken more than a minute: see the Events of this object"
 
 
-def ready_condition(
+def ready_condition[A](
     decision: Decision[A], before: Manifest, *, met: str, now: datetime
 ) -> Condition:
     """Return the Ready condition, given the previous one; `met` is the message for success."""
@@ -59,7 +59,7 @@ def ready_condition(
     return current.or_last_failure(before, decision.reasons)
 
 
-def evaluate_warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | None]:
+def evaluate_warning[A](decision: Decision[A], reported: Manifest) -> dict[str, Condition | None]:
     """Return the Warning condition to merge; it is kept while an earlier Ready=True is."""
     if isinstance(decision.verdict, Met):
         note = decision.verdict.note
@@ -72,7 +72,7 @@ def warning_condition(message: str) -> Condition:
     return Condition(WARNING, "True", "NeedsAttention", message)
 
 
-def is_result(decision: Decision[A]) -> bool:
+def is_result[A](decision: Decision[A]) -> bool:
     """Return whether a sync ended with a finding, not with work in progress or a failed read."""
     match decision.verdict:
         case Act():
@@ -151,7 +151,7 @@ def _is_overdue(before: Manifest, now: datetime) -> bool:
     return in_flight and seconds_in_state(before, now=now) >= OVERDUE_SECONDS
 
 
-def reached_phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
+def reached_phase[A](decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
     """Return the phase; it moves back only if something was found missing."""
     reached = decision.phase or phases[0]
     if decision.inconclusive and isinstance(previous, str) and previous in phases:
@@ -159,7 +159,7 @@ def reached_phase(decision: Decision[A], previous: object, phases: Sequence[str]
     return reached
 
 
-def seconds_until_recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
+def seconds_until_recheck[A](decision: Decision[A], status: Manifest, now: datetime) -> float:
     """Return the seconds until the next sync of an object that is not Ready.
 
     Work in progress is checked often at first, and less often the longer it takes.

@@ -102,7 +102,7 @@ class Outcome:
         """Parse a termination message; None if `write` did not produce it."""
         try:
             fields = json.loads(message) if isinstance(message, str) else None
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         if not isinstance(fields, dict) or fields.get("result") not in get_args(Result):
             return None

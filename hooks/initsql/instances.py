@@ -84,7 +84,7 @@ def _role(member: object) -> str:
     """Return Patroni's role of a member, empty when it is not known."""
     try:
         described = json.loads(member) if isinstance(member, str) else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
     role = described.get("role") if isinstance(described, dict) else None
     return role if isinstance(role, str) else ""

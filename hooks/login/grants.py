@@ -141,7 +141,7 @@ def _applied_nulls(parent: Manifest) -> set[str]:
         return set()
     try:
         applied = json.loads(text)["spec"]["grants"]
-    except (ValueError, RecursionError, LookupError, TypeError):
+    except ValueError, RecursionError, LookupError, TypeError:
         return set()
     return {
         entry["schema"]

@@ -130,7 +130,7 @@ class Kubectl:
         printed = self.raw("get", f"/api/v1/namespaces/{quote(namespace, safe='')}/pods")
         try:
             return list(json.loads(printed)["items"] or ())
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             raise Failure("the response is not a list of Pods") from None
 
     def namespace(self) -> str:

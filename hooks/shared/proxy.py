@@ -23,7 +23,7 @@ def from_environment(server: str) -> str:
     try:
         url = urlsplit(server)
         port = str(url.port or _DEFAULT_PORTS[url.scheme])
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return ""  # the client reports the invalid URL
     proxy = _variable(f"{url.scheme}_proxy")
     host = _ascii(url.hostname or "")

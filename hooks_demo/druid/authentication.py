@@ -25,7 +25,7 @@ def authenticate(users: Mapping[str, User], header: str) -> User | None:
         raise ErrorResponse(_challenge())
     try:
         name, _, password = base64.b64decode(encoded, validate=True).decode().partition(":")
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         raise ErrorResponse(page(401, "User authentication failed.")) from None
     user = users.get(name)
     if user is None:

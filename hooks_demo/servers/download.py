@@ -16,7 +16,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 
-CUTOFF = datetime(2026, 12, 1, tzinfo=timezone.utc)  # noqa: UP017  for Python 3.10
+CUTOFF = datetime(2026, 12, 1, tzinfo=timezone.utc)
 """Packages published after this date are ignored, so that every machine gets the same versions."""
 RESPONSE_SECONDS = 15
 DOWNLOAD_SECONDS = 600
@@ -67,7 +67,7 @@ def main(package: str, prefix: Path) -> int:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if not prefix.exists():
                 asyncio.run(_install_with_timeouts(package, prefix))
-    except (GatewayError, InstallerError, SolverError, OSError, asyncio.TimeoutError) as error:  # noqa: UP041  a separate class on Python 3.10
+    except (GatewayError, InstallerError, SolverError, OSError, asyncio.TimeoutError) as error:
         message = "timed out" if isinstance(error, asyncio.TimeoutError) else str(error)
         print(message.splitlines()[-1].removeprefix("Caused by: "), flush=True)  # noqa: T201  read by the parent
         return 1

@@ -39,7 +39,7 @@ def deep_equal(left: object, right: object) -> bool:
             deep_equal(value, right[key]) for key, value in left.items()
         )
     if isinstance(left, list) and isinstance(right, list):
-        return len(left) == len(right) and all(map(deep_equal, left, right))
+        return len(left) == len(right) and all(map(deep_equal, left, right, strict=True))
     return left == right
 
 

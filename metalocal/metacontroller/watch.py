@@ -88,5 +88,5 @@ def _is_related(controller: Controller, parent: Manifest, versions: list[_Versio
     """Return whether an object is related to a parent; False if the customize hook fails."""
     try:
         return controller.related.is_related(parent, versions)
-    except (SyncError, TooManyRequests):
+    except SyncError, TooManyRequests:
         return False

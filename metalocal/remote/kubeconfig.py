@@ -39,7 +39,7 @@ def load_kubeconfig(file: Path, configuration: Configuration) -> str:
         return _load(file.absolute(), configuration)
     except (ConfigException, OSError) as error:
         problem = str(error)
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         problem = "it is not a valid kubeconfig"  # the error may quote credentials
     raise bad_request(f"the kubeconfig {file} cannot be used: {problem}")
 

@@ -73,14 +73,14 @@ def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
         current = [accounts[0].start(), accounts[1].annotate(rotate_now="leak")]
         standby.promote()
         switch(env, address, standby)
-        assert not any(map(Account.works, accounts, current))
+        assert not any(map(Account.works, accounts, current, strict=True))
         assert start_times(env).instance == start_time(standby)
         assert start_times(env).tenant == start_time(primary)
         env.sync()
         assert start_times(env).instance == start_time(standby)
         assert start_times(env).tenant == start_time(standby)
         env.sync_login()
-        assert all(map(Account.works, accounts, current))
+        assert all(map(Account.works, accounts, current, strict=True))
 
 
 @pytest.mark.exhaustive

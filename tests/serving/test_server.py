@@ -211,5 +211,5 @@ def test_killed_worker_is_replaced(server: Server) -> None:
 def ended(connection: socket.socket) -> bool:
     try:
         return connection.recv(1000) == b""
-    except (ConnectionResetError, ssl.SSLEOFError):
+    except ConnectionResetError, ssl.SSLEOFError:
         return True

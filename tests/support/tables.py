@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import pytest
 
-from hooks.core.decision import A, Act, Decision, Met, Stuck, Wait
+from hooks.core.decision import Act, Decision, Met, Stuck, Wait
 
 
 def rows(names: str | tuple[str, ...], table: Mapping[str, object]) -> pytest.MarkDecorator:
@@ -23,7 +23,7 @@ class Outcome(NamedTuple):
     result: object
 
 
-def outcome(decision: Decision[A]) -> Outcome:
+def outcome[A](decision: Decision[A]) -> Outcome:
     """Summarize a decision without its message."""
     match decision.verdict:
         case Act(action=action):

@@ -112,6 +112,6 @@ def _scalars(text: str) -> list[str]:
                 break
         else:
             return scalars
-    except (yaml.YAMLError, ValueError, OverflowError):  # the last two: an escape beyond Unicode
+    except yaml.YAMLError, ValueError, OverflowError:  # the last two: an escape beyond Unicode
         pass
     raise ValueError(fix)

@@ -151,7 +151,7 @@ def _entries(text: str) -> list[tuple[yaml.Node, yaml.Node]]:
     except yaml.composer.ComposerError as error:
         is_alias = "undefined alias" in str(error.problem)
         raise ValueError(yaml_fixes.OUTER_ANCHORS if is_alias else yaml_fixes.SYNTAX) from None
-    except (yaml.YAMLError, RecursionError, ValueError, OverflowError):  # or a bad \U escape
+    except yaml.YAMLError, RecursionError, ValueError, OverflowError:  # or a bad \U escape
         raise ValueError(yaml_fixes.SYNTAX) from None
     if not isinstance(root, yaml.MappingNode | None):
         raise ValueError(yaml_fixes.SYNTAX)  # noqa: TRY004  the text is invalid, not its type

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import AccountFacts, F, Observed, Provision
+from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.options.setting_warnings import setting_warnings
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.server import ServerFacts
@@ -29,7 +29,7 @@ _NOT_RECORDED = (
 )
 
 
-def observe(facts: F, session: AccountSession) -> F:
+def observe[F: Observed](facts: F, session: AccountSession) -> F:
     """Add the state of the declared and recorded settings. Without any, nothing is read."""
     account = facts.observation
     if not isinstance(account, ServerFacts):

@@ -108,6 +108,6 @@ def secret_credentials(secret: Secret) -> Credentials | None:
     """Return the username and password of a projected Secret, if both are valid text."""
     try:
         held = Credentials(secret.data["username"].decode(), secret.data["password"].decode())
-    except (KeyError, UnicodeDecodeError):
+    except KeyError, UnicodeDecodeError:
         return None
     return held if held.username and held.password else None

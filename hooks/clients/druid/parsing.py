@@ -51,7 +51,7 @@ def items(response: HttpResponse) -> Iterator[Any]:
         try:
             _, end = decoder.raw_decode(text, separator.end())
             item = read_json(text[separator.end() : end])
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return
         yield item
         separator = _COMMA.match(text, end)

@@ -61,7 +61,7 @@ class TlsConfig:
             chain, key = self.client_pem
             try:
                 _load_client_certificate(context, chain, key)
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 # The cause may quote the key.
                 text = "the client certificate or its key is invalid"
                 raise Untrusted(SYSTEM, text) from None

@@ -85,7 +85,7 @@ class Account:
         try:
             # Rereads the Pod's token, or runs the kubeconfig's plugin if its token has expired.
             token = self.config.get_api_key_with_prefix("BearerToken")
-        except (ConfigException, OSError, ValueError):
+        except ConfigException, OSError, ValueError:
             # The cause may quote the token.
             raise Misconfigured(SYSTEM, "the kubeconfig's credentials cannot be used") from None
         authorization = [("Authorization", token)] if token else []
@@ -118,7 +118,7 @@ def _from_pod() -> Account:
     loader = InClusterConfigLoader(str(POD / "token"), str(POD / "ca.crt"))  # type: ignore[no-untyped-call]  # untyped library
     try:
         loader.load_and_set(config)  # type: ignore[no-untyped-call]  # as above
-    except (ConfigException, OSError, ValueError):
+    except ConfigException, OSError, ValueError:
         raise Misconfigured(
             SYSTEM,
             "the Pod's ServiceAccount is missing or cannot be used; outside of a cluster set"

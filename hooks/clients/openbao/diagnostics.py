@@ -38,7 +38,7 @@ class Diagnostics:
         """Return whether these CAs, or else the system's, verify a server's certificate."""
         try:
             context = create_tls_context(cadata=bundle)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return False
         server = Server(SYSTEM, address, lambda: context, check="the CA")
         try:

@@ -58,7 +58,7 @@ def body(response: HttpResponse) -> dict[str, Any]:
     """
     try:
         parsed = json.loads(response.content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         parsed = None
     if not isinstance(parsed, dict):
         raise foreign(response)

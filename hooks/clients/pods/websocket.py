@@ -92,7 +92,7 @@ class WebSocketExec:
         except ssl.SSLCertVerificationError:
             fix = "check the API server's address and CA"
             raise Refused(SYSTEM, "no trusted TLS connection", fix=fix) from None
-        except (WebSocketException, OSError):
+        except WebSocketException, OSError:
             raise Unavailable(SYSTEM, f"no connection to {container.pod}") from None
         return socket
 
@@ -127,7 +127,7 @@ class _Session:
             delivered = True
             while self._open and self._deadline.left():
                 self._receive()
-        except (WebSocketException, OSError):
+        except WebSocketException, OSError:
             pass  # the result reports what was sent and received so far
         return ExecResult(exit_code(self._status), delivered=delivered)
 

@@ -136,7 +136,7 @@ def _interval(text: str) -> str:
         after = _period(end)
         first = _shifted(_instant(end), -before[0], -before[1]) if before else _instant(start)
         last = _shifted(first, *after) if after else _instant(end)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return text
     return f"{first.timestamp()}/{last.timestamp()}"
 

@@ -91,7 +91,7 @@ def problem(pod: Manifest | None) -> str:
     status = manifests.status(pod)
     state = _state(pod)
     for each in (status, *state.values()):
-        reason = each.get("reason")
+        reason = each.get("reason", "")
         has_terminated = bool(reason) and each is state.get("terminated")
         if reason in _FIXES or has_terminated:
             cause = ": ".join(filter(None, (reason, each.get("message", "").strip())))

@@ -144,7 +144,7 @@ def without_key_usage(ca_file: Path) -> ssl.SSLContext:
 
 
 def test_ca_without_key_usage_is_trusted(cluster: MemoryCluster, tmp_path: Path) -> None:
-    """Python 3.13 rejects such a CA by default."""
+    """Python rejects such a CA by default."""
     ca_file = tmp_path / "old-ca.pem"
     with Server(cluster, tls=without_key_usage(ca_file), ca_file=ca_file, token=TOKEN) as server:
         assert connect(server.kubeconfig(tmp_path / "config")).bind(Deadline()).list(TENANTS) == []

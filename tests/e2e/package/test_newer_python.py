@@ -1,19 +1,18 @@
 """The first commands on Python 3.15, for which a dependency of the demo has no wheel."""
 
 import shutil
-import sys
 
 import pytest
 
 from hooks_demo.requirements import pinned
 from hooks_demo.servers.programs import programs
-from hooks_demo.virtualenv import VERSIONS
+from hooks_demo.virtualenv import PYTHON_VERSION
 from metalocal.processes import free_port
 from tests.e2e.package.virtualenv import run
 from tests.support.server.process import ROOT
 from tests.support.tools.programs import PYTHON
 
-VERSION = "import sys, cel_expr_python; print('%d.%d' % sys.version_info[:2])"
+PROBE = "import sys, cel_expr_python; print('%d.%d' % sys.version_info[:2])"
 
 
 @pytest.fixture(scope="module")
@@ -44,10 +43,18 @@ def install(checkout):
 
 
 def python_version(checkout):
-    return run(checkout / ".venv/bin/python", "-c", VERSION, cwd=checkout).strip()
+    return run(checkout / ".venv/bin/python", "-c", PROBE, cwd=checkout).strip()
+
+
+def write_shim(checkout, program):
+    """Put a script on the PATH under the supported Python's name, as a version manager does."""
+    shim = checkout / "bin" / f"python{PYTHON_VERSION}"
+    shim.write_text(f'#!/bin/sh\nexec {program} "$@"\n')
+    shim.chmod(0o755)
 
 
 def test_make_gets_the_python_of_the_image_from_conda_forge(checkout):
+    write_shim(checkout, "false")
     output = install(checkout)
     version = python_version(checkout)
     assert f"Getting Python {version} from conda-forge" in output
@@ -56,15 +63,11 @@ def test_make_gets_the_python_of_the_image_from_conda_forge(checkout):
 
 def test_make_replaces_an_unsupported_environment_with_a_python_of_the_machine(checkout, python):
     run(python, "-m", "venv", "--without-pip", ".venv", cwd=checkout)
-    running = f"{sys.version_info.major}.{sys.version_info.minor}"
-    for each in VERSIONS:  # the others fail, like the shims of a version manager
-        shim = checkout / "bin" / f"python{each}"
-        shim.write_text(f'#!/bin/sh\nexec {PYTHON if each == running else "false"} "$@"\n')
-        shim.chmod(0o755)
+    write_shim(checkout, PYTHON)
     output = install(checkout)
     version = python_version(checkout)
     assert "conda-forge" not in output
-    assert version == running
+    assert version == PYTHON_VERSION
 
 
 def test_make_says_what_to_do_without_a_network(checkout, monkeypatch):
@@ -72,7 +75,7 @@ def test_make_says_what_to_do_without_a_network(checkout, monkeypatch):
     monkeypatch.setenv("PIP_RETRIES", "0")
     _getting, advice, _of_make = run("make", "demo", cwd=checkout, code=2).splitlines()
     assert advice == (
-        "No supported Python was found or could be downloaded: install Python 3.11 to 3.14, with"
+        "No supported Python was found or could be downloaded: install Python 3.14, with"
         " its module venv, and run make with PYTHON=/path/to/python3"
     )
 
@@ -83,4 +86,4 @@ def test_plugin_installs_without_the_demo_extra(python, tmp_path):
     for command in ("kubectl-hooks", "hooks"):
         assert run(tmp_path / "bin" / command, "--version", cwd=tmp_path).startswith("database-")
     refusal = run(tmp_path / "bin/hooks", "demo", cwd=tmp_path, code=2)
-    assert "with Python 3.11 to 3.14" in refusal
+    assert "with Python 3.14" in refusal

@@ -15,6 +15,7 @@ import pytest
 
 from hooks_demo.requirements import pinned
 from hooks_demo.servers.programs import programs
+from hooks_demo.virtualenv import PYTHON_VERSION
 from tests.e2e.package.virtualenv import run
 from tests.support.mirror import serving
 from tests.support.server.process import ROOT
@@ -128,12 +129,12 @@ def test_installer_of_the_machine_is_used(make_without_pip, mirror, tmp_path, pr
 
 
 def test_pip_that_is_too_old_for_the_python_is_not_used(make, tmp_path):
-    """Debian 12 has this version of pip, which starts on Python 3.13, but cannot install."""
+    """Debian 12 has this version of pip, which starts on a newer Python, but cannot install."""
     run(sys.executable, "-m", "pip", "install", "--target=old", "pip==23.0.1", cwd=tmp_path)
     old_pip = tmp_path / "pip3"
     old_pip.write_text(f'#!/bin/sh\nexec {PYTHON} old/pip "$@"\n')
     old_pip.chmod(0o755)
-    python = programs("python=3.13") / "python"
+    python = programs(f"python={PYTHON_VERSION}") / "python"
     run(*make, f"PYTHON={python}", f"PATH={tmp_path}:{os.defpath}", cwd=tmp_path)
     assert installers(tmp_path, "mirrored") == ["uv"]
 

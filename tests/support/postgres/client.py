@@ -8,7 +8,6 @@ import uuid
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 import psycopg
 from psycopg import sql
@@ -31,7 +30,6 @@ from tests.support.postgres.sqlstates import INVALID_PASSWORD
 
 # A role whose name starts with one of these groups joins it, and so gets its pg_hba.conf method.
 AUTH_METHODS = {"trusted": "trust", "clear": "password", "rejected": "reject", "hashed": "md5"}
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -159,7 +157,7 @@ def database_endpoint(env: ServerEnvironment, row: Row) -> Endpoint:
     return replace(env.endpoint, database=row.database)
 
 
-def not_none(value: T | None) -> T:
+def not_none[T](value: T | None) -> T:
     assert value is not None
     return value
 

@@ -85,7 +85,7 @@ class IdleSessions:
                 connection.deadline = deadline
                 connection.cap = CHECK_SECONDS
                 connection.rows("SELECT 1")
-            except (psycopg.Error, EffectError):
+            except psycopg.Error, EffectError:
                 connection.close()
                 continue
             connection.cap = CALL_SECONDS
@@ -97,7 +97,7 @@ class IdleSessions:
         try:
             connection.rows(RESET)
             clean = connection.info.transaction_status == TransactionStatus.IDLE
-        except (psycopg.Error, EffectError):
+        except psycopg.Error, EffectError:
             clean = False
         if not clean:
             connection.close()

@@ -190,5 +190,7 @@ def _need(fields: dict[str, Any]) -> Need:
         names = tuple(routine.pop("names"))
         grants = tuple(Grant(*each) for each in routine.pop("grants"))
         routine = ObjectGroup("ROUTINE", names, included=frozenset(), grants=grants, **routine)
-    arrays = {key: tuple(value) for key, value in fields.items() if isinstance(value, list)}
+    arrays: dict[str, Any] = {
+        key: tuple(value) for key, value in fields.items() if isinstance(value, list)
+    }
     return Need(**fields | arrays, routine=routine)

@@ -144,6 +144,6 @@ class Registry:
     def _writable(self, probe: str) -> bool:
         try:
             self._table.read(probe)
-        except (psycopg.errors.InsufficientPrivilege, psycopg.errors.ReadOnlySqlTransaction):
+        except psycopg.errors.InsufficientPrivilege, psycopg.errors.ReadOnlySqlTransaction:
             return False
         return True

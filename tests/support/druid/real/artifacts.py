@@ -12,8 +12,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+from hooks_demo.servers.programs import programs
+
 _POMS = Path(__file__).parent / "maven"
-_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
 
 
 class NotInstalled(Exception):
@@ -37,8 +39,8 @@ def names() -> list[str]:
 
 
 def java() -> str:
-    """Return the path of the Java runtime, or raise NotInstalled."""
-    return _program("java")
+    """Return the path of Java 17, the newest that both versions of Druid support."""
+    return str(programs("openjdk=17") / "java")
 
 
 def resolve(name: str) -> None:
