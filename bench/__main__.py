@@ -3,8 +3,6 @@
 The exit code is 0 even if a target is missed.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import tempfile

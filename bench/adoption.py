@@ -1,7 +1,5 @@
 """`hooks adopt --instance` after a cluster rebuild, compared with provisioning the Tenants."""
 
-from __future__ import annotations
-
 import subprocess
 
 from bench.results import Result, Series, compare, timed

@@ -4,8 +4,6 @@ The attackers run in a separate process, `python -m bench.attack`, so that they 
 simulators in this one. To add an attack, add a function to `ATTACKS`.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import socket

@@ -3,8 +3,6 @@
 It is what a minimal script without error handling would do.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """An HTTP client that works like Metacontroller's: a few workers with persistent connections."""
 
-from __future__ import annotations
-
 import http.client
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """Create and delete many Tenants on a real API server."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

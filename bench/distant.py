@@ -5,8 +5,6 @@ a real API server. Metacontroller and External Secrets are simulated there unles
 configured, as in the end-to-end tests.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from collections.abc import Iterator

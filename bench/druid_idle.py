@@ -3,8 +3,6 @@
 The hooks and their client are real. Druid is the simulator, whose responses are somewhat shorter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

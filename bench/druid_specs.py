@@ -1,7 +1,5 @@
 """The time to parse worst-case Druid specs, which an untrusted user can submit."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 The Pod's scripts run as local processes, so the times exclude its start and the network.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import multiprocessing

@@ -6,8 +6,6 @@ Metacontroller and External Secrets are simulated unless their binaries are conf
 end-to-end tests.
 """
 
-from __future__ import annotations
-
 import argparse
 import shlex
 import statistics

@@ -1,7 +1,5 @@
 """The duration and writes of an idle Tenant sync, and the duration of the customize hook."""
 
-from __future__ import annotations
-
 from bench.baseline import Baseline
 from bench.client import Call, Client
 from bench.profiler import Profiler

@@ -1,7 +1,5 @@
 """`hooks list` on a server with many databases, including the start of the process."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

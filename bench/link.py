@@ -1,7 +1,5 @@
 """A relay on loopback that makes a server seem distant, and counts the round trips to it."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

@@ -4,8 +4,6 @@ A Custom login is compared with a ReadOnly one, and many logins with named table
 their frequent resyncs take. A new login on many tables shows the cost of the grants.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Two environments run side by side and receive requests alternately, from as many
 Metacontroller has. Metacontroller's own time is not included.
 """
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Two controllers receive the same requests alternately: one with the Dockerfile's
 one without. The baseline is a process that only imports the libraries.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import time

@@ -1,7 +1,5 @@
 """Memory and CPU usage of the controller's processes, read from /proc."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Proxies that measure how long the hooks wait for each client."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

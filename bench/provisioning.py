@@ -4,8 +4,6 @@ The hook's time is the sum of its syncs. It excludes External Secrets and applyi
 The scripts reuse their connections, and only the hook reads from Kubernetes.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 import uuid

@@ -4,8 +4,6 @@ Compared operations run alternately and the ratio of their medians is reported, 
 slowdown of the machine affects both sides.
 """
 
-from __future__ import annotations
-
 import statistics
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """An idle sync between two rotations, compared with that of a Tenant without rotation."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from bench.client import Client

@@ -1,7 +1,5 @@
 """The round trips that the hooks need for a Tenant without annotations."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """A burst of new Tenants, and how long one takes while another team keeps the controller busy."""
 
-from __future__ import annotations
-
 import os
 import signal
 import statistics

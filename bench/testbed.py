@@ -5,8 +5,6 @@ simulated. The API simulator runs in this process, so its time is included on bo
 comparison.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import threading

@@ -1,7 +1,5 @@
 """The work that a part of a benchmark causes: syncs, API requests and processor time."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections import Counter

@@ -3,8 +3,6 @@
 Every Pod references the Tenant's Secret. The runs alternate with those for a namespace without any.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import tempfile

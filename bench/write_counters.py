@@ -1,7 +1,5 @@
 """Detection of writes to PostgreSQL, OpenBao and the Kubernetes API."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The diagnosis that `hooks why` prints; the `explain.py` of each resource builds it."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The files that are shipped in the package: CRDs, Kustomize manifests and samples."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 FOLDERS = ("crds", "metacontroller", "samples")

@@ -4,8 +4,6 @@ Importing this module reads the settings from the environment. The address and T
 server's options. If the application cannot be built, the process exits with the reasons.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import NoReturn
 

@@ -4,8 +4,6 @@ A terminal gets a live table; other outputs get one line per change, and the tab
 edited file is applied again, and an object that was removed from the files is deleted.
 """
 
-from __future__ import annotations
-
 import argparse
 import shlex
 import subprocess

@@ -5,8 +5,6 @@ and checks a password if one is sent. A real Druid can replace the first. All ob
 share one Router Service. Referenced Secrets are generated unless the user's files contain them.
 """
 
-from __future__ import annotations
-
 import base64
 import secrets
 from collections.abc import Iterable, Iterator

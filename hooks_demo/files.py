@@ -1,7 +1,5 @@
 """The demo's input: files, pipes, and directories that hold more than manifests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from pathlib import Path
 

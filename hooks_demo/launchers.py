@@ -4,8 +4,6 @@ An editable installation would do too, but pip would then find the project insta
 package tests, whose environments borrow the packages of this one.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

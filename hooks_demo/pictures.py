@@ -1,7 +1,5 @@
 """Generate the images of README.md: `make pictures`."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Decide whether `hooks demo --once` still has work to wait for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hooks.account.reasons import INSTANCE_NOT_READY, TENANT_NOT_READY

@@ -4,8 +4,6 @@ Each Instance gets the local address, and a generated admin Secret in place of a
 Nothing else changes, so the API server and the hooks report the same errors as in a cluster.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping
 from copy import deepcopy

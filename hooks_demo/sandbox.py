@@ -6,8 +6,6 @@ PostgresCluster members are real servers. A real API server can replace the simu
 run then, so init SQL is unavailable.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -1,7 +1,5 @@
 """The live view of the demo: the objects, and commands to paste, fitted to the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

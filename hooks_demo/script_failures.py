@@ -1,7 +1,5 @@
 """Explain failed init SQL from the temporary server's log, which the demo deletes on exit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

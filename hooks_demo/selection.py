@@ -5,8 +5,6 @@ the address of a Router's Service. Objects are therefore selected by kind: a fil
 name, label or owner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from difflib import get_close_matches
 

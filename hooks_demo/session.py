@@ -1,7 +1,5 @@
 """Apply the user's files, summarize the objects' status, and build psql commands for them."""
 
-from __future__ import annotations
-
 import base64
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Load the shipped CRDs and controller manifests."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from functools import cache
 from pathlib import Path

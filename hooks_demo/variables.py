@@ -4,8 +4,6 @@ Those of the servers' clients describe the user's own servers, so they are remov
 proxies stay, because downloads need them, but no longer apply to loopback.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import MutableMapping

@@ -1,7 +1,5 @@
 """Wrapper scripts and libpq service files, which keep the demo's printed commands short."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from configparser import ConfigParser

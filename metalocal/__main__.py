@@ -1,7 +1,5 @@
 """The entry point. It is also installed without the extra that has the dependencies."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

@@ -8,8 +8,6 @@ Update restrictions need a stored object, so they are not checked. Built-in kind
 field names and types. A kind without a CRD in the files is reported as not checked.
 """
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Iterator

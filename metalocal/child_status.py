@@ -6,8 +6,6 @@ Running, a Job is Complete. The user's rules take precedence.
 Nothing is run, intermediate statuses are skipped, and a Deployment gets no Pods.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC
 from pathlib import Path

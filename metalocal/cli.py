@@ -3,8 +3,6 @@
 Exit codes: 0 success, 1 problems found, 2 the command could not start, 130 interrupted by Ctrl-C.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import sys

@@ -5,8 +5,6 @@ kustomization.yaml. The output of `kubectl get -o yaml` is accepted, including l
 name ends in .call.json is a recorded call.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

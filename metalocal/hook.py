@@ -1,7 +1,5 @@
 """The hooks under test: already running, or started and stopped by a `--start` command."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

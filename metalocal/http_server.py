@@ -3,8 +3,6 @@
 Closing it also drops keep-alive connections, so that no client keeps using a stopped server.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

@@ -6,8 +6,6 @@ object. A call can be resent after the hook was edited.
 Calls may contain secrets, so the server accepts only local requests from its own page.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 import threading

@@ -3,8 +3,6 @@
 Text is scanned, not parsed, so that a malformed document is masked too and keeps its layout.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -9,8 +9,6 @@ in a threaded program, and a change of user clears the request.
 On other systems, a child outlives a parent that was killed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

@@ -1,7 +1,5 @@
 """`metalocal record`: run a proxy in front of a hook, and record each call."""
 
-from __future__ import annotations
-
 import json
 import threading
 from pathlib import Path

@@ -4,8 +4,6 @@ A hook that reads the API server finds the objects of the call there: the parent
 related objects. It also finds the objects and CRDs of any YAML files that were given.
 """
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ A file is reapplied when it is saved, and an object that is removed from the fil
 runner restarts when the controllers change.
 """
 
-from __future__ import annotations
-
 import tempfile
 import threading
 from collections.abc import Iterator, Sequence

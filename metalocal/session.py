@@ -1,7 +1,5 @@
 """Apply the user's files to a cluster, and delete the objects that are removed from them."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The statuses of built-in kinds when they are running, complete or failed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from hooks.shared import manifests

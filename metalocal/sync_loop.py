@@ -1,7 +1,5 @@
 """Detect an object in a sync loop, so that `run --once` still exits."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Print one line per sync: the parent, the trigger, the duration and the result."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The real servers that tests share: started once, on loopback, with TLS."""
 
-from __future__ import annotations
-
 import gc
 import shutil
 import tempfile

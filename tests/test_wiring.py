@@ -1,7 +1,5 @@
 """Wiring: token and CA files, and the whole application with its real clients."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The API server, kubectl, PostgreSQL and OpenBao are real. What would run in a Po
 process, and counts towards the command. The controller is always that of this checkout.
 """
 
-from __future__ import annotations
-
 import argparse
 import compileall
 import statistics

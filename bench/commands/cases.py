@@ -1,7 +1,5 @@
 """The command lines that are measured."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

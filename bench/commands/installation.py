@@ -1,7 +1,5 @@
 """A running installation, in which the commands of several versions take turns."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

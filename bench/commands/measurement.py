@@ -1,7 +1,5 @@
 """Run a command, and read what it has cost from the kernel and the API server's audit log."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The objects and files on which the commands work."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Sequence

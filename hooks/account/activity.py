@@ -4,8 +4,6 @@ These are facts without a verdict, because a list of known causes always misses 
 them, and they change neither the diagnosis nor the exit code.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The diagnosis of an account for `hooks why`, and the commands that it suggests."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks import diagnosis

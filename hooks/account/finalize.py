@@ -1,7 +1,5 @@
 """The finalize hook of a Tenant or PostgreSQLLogin: the steps of `sync.py`, for a deletion."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

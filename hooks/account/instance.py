@@ -1,7 +1,5 @@
 """The gate for the Instance of an account, and how long a new object waits for a dependency."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.account.facts import Observed, Provision

@@ -1,7 +1,5 @@
 """The advisory lock that every action on an account needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

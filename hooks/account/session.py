@@ -1,7 +1,5 @@
 """The connections of one request about an account."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass

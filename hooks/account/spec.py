@@ -1,7 +1,5 @@
 """The desired state of an account, and the validation of its names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

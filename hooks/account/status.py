@@ -3,8 +3,6 @@
 The phase stays while the state cannot be read, and moves back only if something is found missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -4,8 +4,6 @@ Calls raise only EffectError, and take their timeout from the request's deadline
 means that a read succeeded and found nothing. Writes are idempotent and safe to run concurrently.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Credential files, which are read on each use because they can be replaced at any time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from hooks.core.errors import Misconfigured

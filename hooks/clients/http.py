@@ -7,8 +7,6 @@ the proxies, netrc and CA bundles of the environment.
 The Kubernetes client shares the functions that read a response and translate an error.
 """
 
-from __future__ import annotations
-
 import http.client
 import logging
 import ssl

@@ -9,8 +9,6 @@ time never triggers it. Here one deadline covers the whole call:
 3. Before each operation, the socket sets its timeout to what remains of the deadline.
 """
 
-from __future__ import annotations
-
 import http.client
 import socket
 import ssl

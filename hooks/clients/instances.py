@@ -1,7 +1,5 @@
 """Connect to the server of a PostgreSQLInstance as its admin role."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 

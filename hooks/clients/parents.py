@@ -5,8 +5,6 @@ created or deleted, the parent is therefore read by name. The result replaces th
 request, including its status.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.clients import Services

@@ -1,7 +1,5 @@
 """A cache of recent findings, shared by all threads."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Hashable
 

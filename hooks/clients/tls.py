@@ -1,7 +1,5 @@
 """TLS for the HTTP clients: a context for private CAs, and a connection that reloads it."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable
 from typing import Any

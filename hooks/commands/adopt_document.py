@@ -7,8 +7,6 @@ abridged:
      "unapprovedSteps": ["instance"], "result": "not done", "logins": [...]}
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """`hooks adopt pginstance/NAME`: adopt all Tenants of a PostgreSQLInstance, and their logins."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Iterable, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Adopt Tenants one after another. A Tenant that fails does not stop the others."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ on standard output, such as `{"code": 0, "printed": "..."}`. Errors go to stderr
 The command and its options are arguments, so that the API server's audit log shows them.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import json

@@ -1,7 +1,5 @@
 """The clients that the commands of one process share."""
 
-from __future__ import annotations
-
 from argparse import ArgumentParser
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Tell from an object alone which finalizers of other controllers hold up its deletion."""
 
-from __future__ import annotations
-
 from hooks.commands import kinds
 from hooks.core import messages
 from hooks.shared import manifests

@@ -1,7 +1,5 @@
 """Tell from an object alone whether the controller has yet to sync it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.commands.kinds import GROUP, LOGIN, TENANT

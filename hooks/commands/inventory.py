@@ -1,7 +1,5 @@
 """The databases on an Instance's server, joined with their Tenants and PostgreSQLLogins."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

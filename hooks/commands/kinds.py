@@ -1,7 +1,5 @@
 """The kinds that commands accept, and the ways to spell them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The manifests declare both Secrets without data, so reapplying them changes noth
 this command in an init container. The first populates the Secrets; existing data is preserved.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

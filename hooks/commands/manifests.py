@@ -1,7 +1,5 @@
 """`hooks manifests`: write the CRDs, Kustomize manifests and samples to a directory."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The parser with which every command names objects, as kubectl does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Options that both `hooks` and the plugin have."""
 
-from __future__ import annotations
-
 from argparse import ArgumentParser, ArgumentTypeError
 
 STOP_AT_EOF = "--stop-at-eof"

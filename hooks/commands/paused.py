@@ -1,7 +1,5 @@
 """`hooks paused`: print the setting PAUSED of this Pod, wherever it comes from."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """Read hook requests from files: plain JSON, recorded calls, and Metacontroller's log."""
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

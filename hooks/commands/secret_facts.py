@@ -3,8 +3,6 @@
 The plugin cannot import `hooks.account`, so tests compare these results with what that renders.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.commands import kinds

@@ -4,8 +4,6 @@
 the connection. Its Kubernetes auth, which 2.9 lacks, is not read.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from hooks.shared.manifests import Manifest

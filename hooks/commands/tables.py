@@ -1,7 +1,5 @@
 """Format the tables that commands print."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 _UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")

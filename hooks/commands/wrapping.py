@@ -1,7 +1,5 @@
 """Wrap a message for a terminal, and keep each command on one line, so that it can be copied."""
 
-from __future__ import annotations
-
 import textwrap
 
 from hooks.core.messages import COMMAND

@@ -1,7 +1,5 @@
 """Advice that sends an administrator into a database that a team can write to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.core.messages import sentences

@@ -1,7 +1,5 @@
 """The delay before a retry."""
 
-from __future__ import annotations
-
 _MAX_DOUBLINGS = 32
 """Keeps the power from overflowing; every cap is reached before."""
 

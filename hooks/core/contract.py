@@ -8,8 +8,6 @@ A CompositeController owns its parent and gets a Response. A DecoratorController
 that another controller owns and gets a Decoration.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

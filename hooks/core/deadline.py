@@ -4,8 +4,6 @@ The thread keeps running after Metacontroller's webhook timeout, so a call that 
 time must not start.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ A gate is a pure check. The first unmet gate reports the problem and requests at
 which `reconcile` performs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto

@@ -4,8 +4,6 @@ A recreated Tenant or PostgreSQLLogin has a new UID, so it loses its database or
 only reported, because a throwaway database is a valid use. The admission policy has the same table.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Durations such as 30d or 1h30m."""
 
-from __future__ import annotations
-
 import re
 
 _UNITS = {"d": 86400, "h": 3600, "m": 60, "s": 1}

@@ -14,8 +14,6 @@ write into a condition. Users see the text, so it never contains a credential, t
 address that the user did not write, or a raw server error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum, auto
 

@@ -4,8 +4,6 @@ A message holds only names, reasons and IDs. It never repeats the message of a c
 server, which can contain SQL.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

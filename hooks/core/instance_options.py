@@ -1,7 +1,5 @@
 """The annotations of a PostgreSQLInstance: an administrator's policy for its accounts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A message states what is wrong, then any caution, and then the fixes, safest fir
 follows the word "run" and ends its clause, so that `sentences` can keep it apart from what follows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The naming rules of Kubernetes and PostgreSQL."""
 
-from __future__ import annotations
-
 import re
 
 IDENTIFIER = re.compile(r"[a-z][a-z0-9_]{0,62}\Z")

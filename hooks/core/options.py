@@ -1,7 +1,5 @@
 """Options of an object, set by annotations and declared as the fields of one dataclass per kind."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, fields

@@ -3,8 +3,6 @@
 They say "may", because what a lost cluster has left behind looks the same.
 """
 
-from __future__ import annotations
-
 from hooks.core.messages import sentences
 
 PAGE = "docs/operate/clusters.md"

@@ -21,8 +21,6 @@ means. It would allow the latter for a value that can be false itself, so a str,
 wrapped in Found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum

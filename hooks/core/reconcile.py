@@ -6,8 +6,6 @@ facts that were read under it. A resource whose actions are safe to run concurre
 and acts on its first observation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace

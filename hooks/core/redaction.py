@@ -1,7 +1,5 @@
 """Mask the secrets that a pattern can recognize in a text."""
 
-from __future__ import annotations
-
 import re
 
 from hooks.shared.masking import MASK

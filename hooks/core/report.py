@@ -1,7 +1,5 @@
 """Turn a decision into a status, for kinds that have a Ready condition and a phase."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Spell the names in SQL so that a statement stays the same on its way to the reader."""
 
-from __future__ import annotations
-
 import re
 
 _NAME_OR_LITERAL = re.compile(r"""(?P<name>(?:"[^"]*")+)|(?<!\w)'[^']*'""")

@@ -1,7 +1,5 @@
 """The diagnosis and the next commands that `hooks why` shows for a DruidIngestion."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import replace

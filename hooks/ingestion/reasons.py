@@ -1,7 +1,5 @@
 """The condition reasons of a DruidIngestion. Alerts depend on them, so they must not change."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from hooks.ingestion.spec import sql

@@ -6,8 +6,6 @@ is completed by looking up the following numbers in Druid, whose copy of each ta
 content; see `ownership.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime

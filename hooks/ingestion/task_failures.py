@@ -1,7 +1,5 @@
 """Find the cause of a failure among the tasks that a batch or a supervisor has started."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The delays and retry intervals of ingestions, in seconds."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.core.backoff import backoff

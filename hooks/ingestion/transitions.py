@@ -40,8 +40,6 @@ No other module changes a run's state. A new run is Submitting; None means that 
 |                             | Running, Lost, Stopping    | Stopping until its tasks end; Stopped |
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

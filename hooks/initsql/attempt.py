@@ -4,8 +4,6 @@ gates.py decides whether to create a Job. By the time it starts, the primary, th
 cluster's spec may have changed. In that case nothing is executed, and the next sync decides again.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace

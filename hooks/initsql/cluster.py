@@ -1,7 +1,5 @@
 """The fields of a PostgresCluster that `Reconciler` uses."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import dataclass, field
 

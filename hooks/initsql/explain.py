@@ -3,8 +3,6 @@
 All of the state is in Kubernetes, so the diagnosis also works outside the controller's Pod.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import replace

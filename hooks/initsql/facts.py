@@ -3,8 +3,6 @@
 It contains a digest of the SQL, never the SQL itself.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Decide whether a cluster's SQL is applied and, if not, whether to start an attempt."""
 
-from __future__ import annotations
-
 import math
 
 from hooks.clients.pods.values import NotFound

@@ -4,8 +4,6 @@ Patroni identifies the primary in the Pod's `status` annotation. The `role` labe
 because the leader of a standby cluster has the same value.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The Job, ServiceAccount, Role and RoleBinding share one name. The RBAC objects e
 Job runs. A completed Job is kept as evidence that the SQL was applied.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

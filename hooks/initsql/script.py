@@ -1,7 +1,5 @@
 """Read a cluster's SQL from its ConfigMap, and run it on the writable instance."""
 
-from __future__ import annotations
-
 from hooks.clients import Kubernetes, Resource
 from hooks.clients.pods.values import NotFound, PodExec
 from hooks.core.errors import EffectError

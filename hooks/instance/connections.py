@@ -4,8 +4,6 @@ Accounts apply their own limits too, but a tenant can stop those syncs with an i
 using all connections. This depends only on the registry, and never affects Ready.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial

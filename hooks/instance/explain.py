@@ -1,7 +1,5 @@
 """The diagnosis and the suggested commands of `hooks why` for a PostgreSQLInstance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The observed state of a PostgreSQLInstance and its server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime

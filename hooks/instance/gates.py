@@ -3,8 +3,6 @@
 Ready does not depend on OpenBao or External Secrets.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo

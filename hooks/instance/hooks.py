@@ -5,8 +5,6 @@ server and its registry (`facts.py`), and meets each requirement in order (`gate
 only a status, because an Instance has no children.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace

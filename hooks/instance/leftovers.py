@@ -4,8 +4,6 @@ A point-in-time restore brings them back. They are only reported: the object may
 it has not been restored yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.clients import LOGINS

@@ -1,7 +1,5 @@
 """One admin session per Instance that stays open, for when the server accepts no new ones."""
 
-from __future__ import annotations
-
 import threading
 import time
 import weakref

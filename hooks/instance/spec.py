@@ -1,7 +1,5 @@
 """Parse and validate a PostgreSQLInstance."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Build the status of a PostgreSQLInstance from what was observed."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.clients import ServerInfo

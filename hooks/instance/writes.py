@@ -1,7 +1,5 @@
 """The actions of an Instance: callable dataclasses without secrets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from hooks.clients import Admin

@@ -1,7 +1,5 @@
 """Describe what a login's tables, views and functions also need, with the entries to add."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from itertools import groupby

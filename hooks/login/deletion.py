@@ -1,7 +1,5 @@
 """Finalize a PostgreSQLLogin: drop its role, but never the database or objects that it owns."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from operator import attrgetter
 

@@ -4,8 +4,6 @@ Both revoke, but only an edit ends transactions. The registry decides, because i
 together with the grants, whereas the status can be lost, or be newer than a restored server.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The commands that `hooks why` suggests for a PostgreSQLLogin."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.account.explain import commands

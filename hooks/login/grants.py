@@ -1,7 +1,5 @@
 """Parse and validate spec.access of a PostgreSQLLogin, and the lists of grants."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ occupy all of Metacontroller's workers. A lock for each login would be faster, b
 max-logins and the owner's connection limit, and grant access that was withdrawn meanwhile.
 """
 
-from __future__ import annotations
-
 import zlib
 
 from hooks.account.lock import Lock

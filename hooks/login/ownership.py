@@ -1,7 +1,5 @@
 """The ownership rules of a PostgreSQLLogin."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 
 from hooks.account.facts import AccountFacts, Provision

@@ -1,7 +1,5 @@
 """Parse and validate a PostgreSQLLogin."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Annotated

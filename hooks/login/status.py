@@ -1,7 +1,5 @@
 """The status of a PostgreSQLLogin."""
 
-from __future__ import annotations
-
 from hooks.account.response import KindStatus
 from hooks.account.status import names
 from hooks.clients import Row

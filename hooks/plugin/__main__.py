@@ -1,7 +1,5 @@
 """The command line of the plugin: `kubectl hooks COMMAND`."""
 
-from __future__ import annotations
-
 import argparse
 import io
 import os

@@ -1,7 +1,5 @@
 """What `kubectl hooks adopt` applies to. Besides kubectl's forms, it takes NAMESPACE[/NAME]."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The plugin's side of `hooks batch`, which runs a command for several targets in one process."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Generator, Iterator, Sequence

@@ -4,8 +4,6 @@ It gets the words after `hooks`; the last is the one to complete. It prints a ca
 and then a directive of Cobra.
 """
 
-from __future__ import annotations
-
 import sys
 from argparse import SUPPRESS, Action, Namespace
 from collections.abc import Mapping, Sequence

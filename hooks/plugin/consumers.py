@@ -1,7 +1,5 @@
 """Summarize how each workload uses the Secret of a Tenant or login, from objects that were read."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

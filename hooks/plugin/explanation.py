@@ -1,7 +1,5 @@
 """What `kubectl hooks why` prints for one name."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Run the user's kubectl, so that their context, proxy and permissions apply."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -4,8 +4,6 @@
 The copy is named with --kuberc, because kubectl 1.34 ignores a path in that variable.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

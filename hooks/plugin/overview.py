@@ -3,8 +3,6 @@
 It reads only statuses, with one request per kind, so it works with a team's permissions.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import defaultdict

@@ -4,8 +4,6 @@ An application can write a password to its log or its termination message, and t
 can quote its command line. So only reasons are shown, and one message that the kubelet composes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Literal

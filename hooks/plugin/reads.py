@@ -1,7 +1,5 @@
 """The reads of `kubectl hooks why`, which its names share, because each starts a kubectl."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.commands.names import Named

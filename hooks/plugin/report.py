@@ -1,7 +1,5 @@
 """Print which objects are Ready, and why the others are not."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import TextIO
 

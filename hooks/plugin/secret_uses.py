@@ -1,7 +1,5 @@
 """Find what the containers of a Pod's spec take from a Secret. No literal value is read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import PurePosixPath

@@ -1,7 +1,5 @@
 """The objects that a command line selects, by name, namespace or labels."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`kubectl hooks sync`: sync objects now, and wait for the result."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 

@@ -3,8 +3,6 @@
 It lists Pods and ExternalSecrets with the user's permissions, and never reads a Secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

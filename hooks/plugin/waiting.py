@@ -1,7 +1,5 @@
 """Poll until a timeout, and show the progress."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

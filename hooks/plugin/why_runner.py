@@ -1,7 +1,5 @@
 """Run `hooks why` in the controller's Pod, or else on this machine."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

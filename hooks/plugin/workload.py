@@ -1,7 +1,5 @@
 """Explain why a Deployment or StatefulSet lacks ready Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

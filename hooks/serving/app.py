@@ -5,8 +5,6 @@ It implements Metacontroller's protocol and is independent of any resource. A re
 request ID, never an error message.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import secrets

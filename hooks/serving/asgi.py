@@ -5,8 +5,6 @@ read. An authenticated request gets a thread only after the loop has read its wh
 client therefore occupies no thread, and busy threads do not delay probes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import sys

@@ -8,8 +8,6 @@ uvicorn handles HTTP behind this layer and has neither limit. TLS is started her
 uvicorn's own TLS a connection would not be counted until its handshake had completed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Awaitable, Callable

@@ -5,8 +5,6 @@ send requests, one with slow requests is limited to two at a time. With more, it
 repeatedly occupy all workers of their kind until the requests time out.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """The server process: uvicorn in a gunicorn worker, which gunicorn replaces if it hangs."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import socket

@@ -5,8 +5,6 @@ never pass a secret to a logger. Redaction recognizes keys and patterns, and can
 password in the middle of a sentence.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import logging
 import re

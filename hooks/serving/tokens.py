@@ -1,7 +1,5 @@
 """The bearer tokens that authenticate Metacontroller."""
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path

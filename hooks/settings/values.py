@@ -1,7 +1,5 @@
 """The types of setting values, each with its validation and error message."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Which key of which ConfigMap a hook reads. A recording leaves out all other keys."""
 
-from __future__ import annotations
-
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 

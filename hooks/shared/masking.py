@@ -1,7 +1,5 @@
 """The patterns by which the status of a DruidIngestion and metalocal's recordings are masked."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Python's rules differ from Go's: it prefers the lowercase variables, and reads NO_PROXY differently.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

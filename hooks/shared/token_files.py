@@ -1,7 +1,5 @@
 """Files that hold one token, which a person may have saved with any editor."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

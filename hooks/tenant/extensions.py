@@ -1,7 +1,5 @@
 """The extensions in a Tenant's database."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hooks.account.credential.gates import stored_credentials

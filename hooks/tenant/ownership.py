@@ -1,7 +1,5 @@
 """The ownership rules of a PostgreSQLTenant."""
 
-from __future__ import annotations
-
 from hooks.account.credential import gates as credential
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.ownership import names, registration

@@ -4,8 +4,6 @@ Each sync reads them in the Tenant's database. The admin role may not connect th
 annotation costs one more login. The registry need not record them, because they are never dropped.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hooks.account.facts import AccountFacts, Provision, current_credentials

@@ -1,7 +1,5 @@
 """Parse and validate a PostgreSQLTenant."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The status of a PostgreSQLTenant."""
 
-from __future__ import annotations
-
 from hooks.account.response import KindStatus
 from hooks.account.server import Previous, ServerFacts
 from hooks.account.status import names

@@ -1,7 +1,5 @@
 """Decide which adoption steps a Tenant requires. Its status and `hooks adopt` both report these."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 
 from hooks.account.credential import refill

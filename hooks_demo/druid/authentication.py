@@ -1,7 +1,5 @@
 """Basic authentication for the simulator, with a real Druid's error responses."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json

@@ -3,8 +3,6 @@
 Any thread may change it at any time.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Parse a request's JSON as Druid's Jackson does, so that a handler can rely on its structure."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

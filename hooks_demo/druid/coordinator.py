@@ -1,7 +1,5 @@
 """The simulator's compaction configs and retention rules."""
 
-from __future__ import annotations
-
 from urllib.parse import unquote
 
 from hooks_demo.druid import bodies

@@ -4,8 +4,6 @@ A client has to handle all of them: JSON, plain text labelled as JSON, Jetty's e
 empty body.
 """
 
-from __future__ import annotations
-
 import html
 import json
 from typing import Any

@@ -4,8 +4,6 @@ Requests are checked in the order of a real Router and Overlord: credentials, le
 JSON, type, permission.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

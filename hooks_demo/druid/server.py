@@ -6,8 +6,6 @@ authentication, and it passes the same contract tests as real servers.
 It has no data, queries or metrics. A test decides how each task ends; in the demo, a timer does.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING
 

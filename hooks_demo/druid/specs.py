@@ -5,8 +5,6 @@ expands dimensions to objects. A client that compares specs has to handle that. 
 several hundred defaults are simulated, and schemas are not validated.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ The statement is not parsed. The responses that matter to clients depend only on
 its target and its PARTITIONED BY clause.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import uuid

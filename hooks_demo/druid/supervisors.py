@@ -4,8 +4,6 @@ No stream is read. A supervisor is PENDING until `settle` is called (by a timer 
 healthy until `lose_stream` is.
 """
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Nothing is ingested. A test decides how a task ends; in the demo, tasks end afte
 report the rows of their inline data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal

@@ -10,8 +10,6 @@ refreshPolicy Periodic or OnChange, creationPolicy Owner and deletionPolicy Reta
 removed from the template stays on the Secret.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import threading

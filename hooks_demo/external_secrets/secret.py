@@ -3,8 +3,6 @@
 The functions are pure, and their error messages are those of the real controller.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import hashlib

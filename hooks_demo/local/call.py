@@ -1,7 +1,5 @@
 """Run one hook on one fixture."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace

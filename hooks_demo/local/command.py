@@ -1,7 +1,5 @@
 """`hooks sync|finalize|customize --local`: run a hook against temporary servers."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """Find the accounts in a fixture that compete with a new one for a name or a quota."""
 
-from __future__ import annotations
-
 import re
 
 from hooks.core.instance_options import MAX_LOGINS

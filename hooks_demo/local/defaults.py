@@ -1,7 +1,5 @@
 """Default versions of the objects that a parent refers to, for fixtures that lack them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """Describe the side effects of a hook, from the name and fields of each action."""
 
-from __future__ import annotations
-
 import dataclasses
 
 from hooks.serving import telemetry

@@ -1,7 +1,5 @@
 """Prepare the objects of a fixture as the API server and Metacontroller would have."""
 
-from __future__ import annotations
-
 import base64
 import uuid
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Recreate the server state that a status describes, by reconciling a new copy of the object."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

@@ -1,7 +1,5 @@
 """Turn a fixture into a recording: without credentials, and with only the objects that it needs."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Addresses are replaced where they enter a client, not in the fixture. That cover
 annotation that an address can come from, and responses still show the fixture's own addresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """`hooks serve --local`: respond to HTTP requests as `hooks sync --local` does to files."""
 
-from __future__ import annotations
-
 import argparse
 import io
 import json

@@ -1,7 +1,5 @@
 """The temporary servers of a local run, started on demand and shared by its fixtures."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import sys

@@ -1,7 +1,5 @@
 """`--settle`: repeat a call as Metacontroller would, until the object's work has ended."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Read what a hook left on the servers, as lines that are the same in every run."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Supply the objects that a fixture refers to but does not contain."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from hooks.core.messages import few

@@ -1,7 +1,5 @@
 """Validate the types in a spec, and the status in a response, against the CRD."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from copy import deepcopy

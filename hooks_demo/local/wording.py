@@ -3,8 +3,6 @@
 Whether a text reports a problem is decided here. Everything else is left to the exact comparison.
 """
 
-from __future__ import annotations
-
 import re
 from copy import deepcopy
 from typing import Any, NamedTuple

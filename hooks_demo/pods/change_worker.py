@@ -4,8 +4,6 @@ The loop is level-triggered: the function reads the current state itself, so all
 while it runs cause one more run.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING
 

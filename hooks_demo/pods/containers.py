@@ -6,8 +6,6 @@ Stopping it kills them, as a kubelet does.
 Limitations: Linux only; no file system, network or PID namespace.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

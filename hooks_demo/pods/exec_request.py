@@ -5,8 +5,6 @@ Invalid requests are rejected with a Status object, before the WebSocket handsha
 Limitations: no TTY, no SPDY, and any authenticated client can run any command.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The pods/exec endpoint: upgrades a request to a WebSocket and runs its command."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 from dataclasses import dataclass

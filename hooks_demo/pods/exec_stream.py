@@ -8,8 +8,6 @@ If the client disconnects, the process keeps running with its input closed and i
 so the client cannot know how far it got.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -9,8 +9,6 @@ Limitations: one container, with full access to the API server; `valueFrom` supp
 fields; volumes and resource limits are ignored.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 A Job's conditions come in pairs, as Kubernetes has written them since 1.31.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

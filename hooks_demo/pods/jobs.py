@@ -8,8 +8,6 @@ Limitations: one Pod at a time; no resumption, TTL, scheduling or grace periods;
 replaced without backoff.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

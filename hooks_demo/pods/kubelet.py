@@ -1,7 +1,5 @@
 """A simulated node, which runs Jobs, PostgresCluster members and pods/exec commands."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self

@@ -8,8 +8,6 @@ Limitations: psql runs as the server's account, which is not named postgres, so 
 PGUSER and the socket uses trust authentication, where PGO uses peer. Members do not replicate.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

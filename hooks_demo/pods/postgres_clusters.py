@@ -5,8 +5,6 @@ starts, without passwords or options. Only a cluster that was exported with PGO'
 status, and only the fields that the hooks wait for.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from typing import TYPE_CHECKING

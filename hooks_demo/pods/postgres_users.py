@@ -1,7 +1,5 @@
 """The roles, databases and schemas that PGO creates for a PostgresCluster's `spec.users`."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ The CA's key is never written to disk, so nothing can be signed with it after th
 certificates' keys are files that only their owner can read.
 """
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass
 from datetime import UTC, datetime

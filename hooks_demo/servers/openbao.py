@@ -4,8 +4,6 @@ It is configured, initialised and unsealed as in production, with a single unsea
 in memory. It also stores its data in memory, so it starts in a fraction of a second.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -7,8 +7,6 @@ writer changes only its own part.
 The `immutable` flag, the type and the data keys of Secrets are not enforced.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import json

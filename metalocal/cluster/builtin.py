@@ -4,8 +4,6 @@ Field names and types are validated, but few values. Only Jobs and Secrets get d
 Pod is removed immediately.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

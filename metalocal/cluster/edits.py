@@ -1,7 +1,5 @@
 """Update one object as a controller does: read, modify, write, and retry on conflict."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from metalocal.cluster.kinds import ApiError

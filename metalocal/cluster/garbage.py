@@ -5,8 +5,6 @@ handles the orphan finalizer, and empties terminating namespaces. All of this fi
 write returns, whereas the real collectors run in the background, seconds later.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ copied in both directions, and a rejected request raises `ApiError`.
 There is no watch from a resourceVersion: a listener receives only future changes.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, Protocol
 
 if TYPE_CHECKING:

@@ -6,8 +6,6 @@ has the fields of a Status object.
 Conversion between the versions of a kind changes only `apiVersion`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import dataclass

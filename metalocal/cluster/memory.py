@@ -7,8 +7,6 @@ It runs in one process and has no history or general dry run. A terminating name
 with its last object.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import uuid

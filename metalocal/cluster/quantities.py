@@ -3,8 +3,6 @@
 Only built-in kinds have quantities. In a custom resource, the same text is an ordinary string.
 """
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 

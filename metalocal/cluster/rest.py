@@ -7,8 +7,6 @@ Only get, list, create and replace are supported. There is no authorization: an 
 client may access every object.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Selectors support only equality and, for labels, existence. A page continues aft
 the previous page among the current objects, whereas the real server pages through a snapshot.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

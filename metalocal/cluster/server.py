@@ -3,8 +3,6 @@
 rest.py handles the requests.
 """
 
-from __future__ import annotations
-
 import base64
 import os
 import secrets

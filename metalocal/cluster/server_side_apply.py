@@ -8,8 +8,6 @@ Conflicts are never reported, as with `--force`. A field that two managers own i
 either omits it. The lists of built-in kinds are recognized by their field names.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import TYPE_CHECKING, Any

@@ -7,8 +7,6 @@ changes that the garbage collector has not processed yet.
 The store returns its objects without copying them. Only the cluster may use it, and copies them.
 """
 
-from __future__ import annotations
-
 import copy
 import threading
 from collections import deque

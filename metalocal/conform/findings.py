@@ -3,8 +3,6 @@
 FINDINGS.md explains each problem under a heading of the same name.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Run parents from creation to deletion, with a dedicated Metacontroller simulator."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence

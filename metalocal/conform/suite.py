@@ -7,8 +7,6 @@ clusters, and must reach the same state as the baseline.
 Only the final status of children is simulated (child_status.py).
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 import time

@@ -9,8 +9,6 @@ As in Metacontroller, a list is merged by a guessed key or else replaced, and a 
 another type.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import TYPE_CHECKING, Any

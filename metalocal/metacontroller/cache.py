@@ -6,8 +6,6 @@ version of each object is also kept, to simulate a stale cache.
 A filter passed to `select` receives the cached objects themselves, and must not modify them.
 """
 
-from __future__ import annotations
-
 import copy
 import threading
 from typing import TYPE_CHECKING

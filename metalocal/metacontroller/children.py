@@ -4,8 +4,6 @@ Observed children that are not desired are deleted. Then each desired child is c
 by the update method of its kind. One failure does not stop the other writes.
 """
 
-from __future__ import annotations
-
 import copy
 from functools import partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Claim the children of a parent: adopt orphans that match its selector, release mismatches."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

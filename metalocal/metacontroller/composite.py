@@ -5,8 +5,6 @@ finalizer, reconcile children, write the status. A failed step ends the sync, ex
 is still written after reconciling children fails.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ own selectors. Attachments are treated as children.
 Revision history, ETags and per-hook credentials are not implemented.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from dataclasses import dataclass

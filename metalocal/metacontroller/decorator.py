@@ -6,8 +6,6 @@ status change only as the hook specifies. They are written before the children, 
 resourceVersion, so a concurrent write wins and ends the sync.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Handlers, such as the statistics, the printed output and the recorder, run in the emitting thread.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections import Counter

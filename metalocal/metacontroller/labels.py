@@ -1,7 +1,5 @@
 """Evaluate LabelSelector objects."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

@@ -4,8 +4,6 @@ Cluster events are buffered by the thread that emits them, and handled by one th
 the affected parents. A worker takes an item from the queue, syncs it, and schedules any retry.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ that a test can simulate an hour instantly.
 The real queue's overall rate limit of 10 retries per second is not implemented.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import Counter

@@ -4,8 +4,6 @@ The hook's rules are cached by the parent's UID and generation, so they may depe
 An object that matches a rule, before or after a change, triggers a sync of the parent.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ in a list crashes the process. Children and attachments have their own decoder, 
 duplicate keys wins.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

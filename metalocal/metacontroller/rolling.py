@@ -3,8 +3,6 @@
 There are no ControllerRevisions, so the hook is called only with the latest spec.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

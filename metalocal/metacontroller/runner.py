@@ -9,8 +9,6 @@ There are no ControllerRevisions or ETags, and all controllers share one queue. 
 come from the caller, not from the manifests.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time as clock

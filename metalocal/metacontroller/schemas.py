@@ -1,7 +1,5 @@
 """The fields of CompositeControllers and DecoratorControllers, and their types."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from metalocal.schema.validation import PRESERVE, ObjectSchema

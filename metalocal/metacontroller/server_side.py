@@ -6,8 +6,6 @@ request if neither the desired nor the observed child has changed since the last
 An invalid change is not detected before a Recreate.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

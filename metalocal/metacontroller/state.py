@@ -1,7 +1,5 @@
 """Types shared across the runner: queue items, errors and fault injection."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The interface of the apply strategies: dynamic apply and server-side apply."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 

@@ -6,8 +6,6 @@ removed first. composite.py or decorator.py then continues the sync.
 ControllerRevisions are not implemented.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Map a cluster event to the parents that it causes to be synced."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from hooks.shared import manifests

@@ -5,8 +5,6 @@ A status other than 200 fails the sync. response.py parses the body of a 200 res
 The timeout applies to the wait for the headers and then to each read, not to the whole call.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

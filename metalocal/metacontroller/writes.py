@@ -1,7 +1,5 @@
 """Write to the cluster as Metacontroller's client does, retrying on conflict."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

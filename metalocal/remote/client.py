@@ -6,8 +6,6 @@ server that does not respond raises one with status 503.
 Nothing is retried. A watch has no client-side timeout; the server ends it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ Events of different kinds are not ordered, and `apply` is a forced server-side a
 other clients install later are not discovered.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

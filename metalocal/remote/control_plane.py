@@ -5,8 +5,6 @@ As in envtest, no controllers run: the children of a deleted parent are not garb
 deleted namespace is never removed.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -3,8 +3,6 @@
 A field that the client would ignore, and that selects another user or route, is an error.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 from urllib.parse import unquote

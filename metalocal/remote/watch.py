@@ -7,8 +7,6 @@ kept only for this comparison.
 A kind is watched in all namespaces. Several changes between two lists produce one event.
 """
 
-from __future__ import annotations
-
 import copy
 import threading
 from typing import TYPE_CHECKING

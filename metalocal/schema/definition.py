@@ -6,8 +6,6 @@ are traversed, and each level is validated by `_NODE`.
 Default values are not checked against the schema, and updates not against the previous CRD.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 

@@ -6,8 +6,6 @@ Values are untyped, so a wrong field name or type is detected at evaluation, not
 There is no cost budget.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from functools import cache

@@ -4,8 +4,6 @@ The models give field names and types. They do not give defaults, integer ranges
 server's validation of values.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, get_args

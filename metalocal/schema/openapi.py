@@ -7,8 +7,6 @@ API server's wording.
 Only the formats in `_FORMATS` are checked; the real server also ignores unknown formats.
 """
 
-from __future__ import annotations
-
 import base64
 import ipaddress
 import json

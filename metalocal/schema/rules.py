@@ -7,8 +7,6 @@ A date-time stays a string. A rule that needs `optionalOldSelf`, or a function t
 expressions.py, is not checked, and `check_rules` yields it.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -8,8 +8,6 @@ Existing errors are reported again on update; admission.py ratchets them. Only t
 that manifests commonly get wrong are checked.
 """
 
-from __future__ import annotations
-
 import copy
 import re
 from functools import cached_property

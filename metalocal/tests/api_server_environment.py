@@ -3,8 +3,6 @@
 They use the real Metacontroller if METACONTROLLER_BIN is set, and the simulator otherwise.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

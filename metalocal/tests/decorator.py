@@ -1,7 +1,5 @@
 """A DecoratorController for the tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hooks.shared.manifests import Manifest

@@ -4,8 +4,6 @@ Each environment has its own namespaces, controller and hook server, so that man
 server. Parents have a label that only the environment's own controller selects.
 """
 
-from __future__ import annotations
-
 import itertools
 from abc import ABC, abstractmethod
 from contextlib import suppress

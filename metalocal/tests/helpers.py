@@ -1,7 +1,5 @@
 """Test helpers: an HTTP server that serves functions as hooks, and the kinds used in tests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Admission by the in-memory cluster. The e2e suite runs the same tests on a real API server."""
 
-from __future__ import annotations
-
 import time
 import uuid
 

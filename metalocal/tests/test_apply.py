@@ -1,7 +1,5 @@
 """Children are merged as Metacontroller's dynamic apply merges them, its flaws included."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

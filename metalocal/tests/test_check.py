@@ -1,7 +1,5 @@
 """`metalocal check` reports invalid manifests, their location, and what it did not check."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

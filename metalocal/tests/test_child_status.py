@@ -1,7 +1,5 @@
 """Children get the statuses that other controllers would give them."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """A child in a hook response is either written or fails the sync."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

@@ -1,7 +1,5 @@
 """Common user errors, and the messages that explain how to fix them."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import socket

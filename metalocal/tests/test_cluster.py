@@ -3,8 +3,6 @@
 Names are new in each test, so that the tests may share a server.
 """
 
-from __future__ import annotations
-
 import itertools
 import queue
 from secrets import token_hex

@@ -1,7 +1,5 @@
 """`metalocal conform` reports the defect of each faulty hook, with no false positives."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections.abc import Callable, Iterator

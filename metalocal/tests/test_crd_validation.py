@@ -1,7 +1,5 @@
 """A CRD is rejected if an API server would reject it, and served otherwise."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

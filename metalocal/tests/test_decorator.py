@@ -1,7 +1,5 @@
 """The runner treats the hooks of a DecoratorController as Metacontroller does."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

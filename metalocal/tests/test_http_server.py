@@ -1,7 +1,5 @@
 """The HTTP server behind the simulated API server, the proxy and the test hooks."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,7 +1,5 @@
 """KubeCluster recovers from interrupted watches; a fake server scripts lists and watches."""
 
-from __future__ import annotations
-
 import json
 import queue
 import threading

@@ -1,7 +1,5 @@
 """YAML is parsed as kubectl parses it."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Property test: any value in a manifest field is accepted or rejected without a crash."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """The runner treats hooks as Metacontroller does, including its harmful behaviour."""
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING
 

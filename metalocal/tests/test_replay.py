@@ -1,7 +1,5 @@
 """`metalocal replay` resends recorded calls and shows how the responses differ."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`metalocal run` end to end: the example, edited files and objects exported from a cluster."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import signal

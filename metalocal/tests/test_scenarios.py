@@ -3,8 +3,6 @@
 The e2e suite has these tests once more, on a real API server and with the real Metacontroller.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta

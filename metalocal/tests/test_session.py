@@ -1,7 +1,5 @@
 """What is applied and deleted as the user's files change."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Statistics and formatting of benchmark results."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.results import Result, Series, alternate, compare, percentiles, table

@@ -1,7 +1,5 @@
 """The transport of OpenBao and Druid: timeouts, redirects, proxies, TLS and size limits."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import socket

@@ -1,7 +1,5 @@
 """`hooks make-secrets` generates the hook token and certificate once, even concurrently."""
 
-from __future__ import annotations
-
 import base64
 import ssl
 from collections.abc import Iterator

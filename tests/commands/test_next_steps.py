@@ -1,7 +1,5 @@
 """The next command that `hooks why` suggests for each reason."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

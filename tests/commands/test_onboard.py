@@ -3,8 +3,6 @@
 That a namespace works with it is tried by tests/e2e/node, which follows docs/start/install.md.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """`hooks why` diagnoses common Tenant and Instance errors and suggests the next command."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`hooks why` diagnoses a DruidIngestion and suggests the next command."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`hooks why` diagnoses the init SQL of a PostgresCluster and suggests the next command."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`hooks why pglogin`: the gates of a PostgreSQLLogin and the suggested next command."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.commands.why import LOGIN, text

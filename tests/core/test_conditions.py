@@ -1,7 +1,5 @@
 """Condition updates: transition time, observed generation, retained failures and recheck_after."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Parsing of Metacontroller requests, and rendering and validation of responses."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Deadline: timeouts of remote calls are derived from the remaining time."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.core.deadline import Deadline

@@ -1,7 +1,5 @@
 """The DecoratorController contract, and rejection of requests of the wrong controller type."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

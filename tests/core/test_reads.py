@@ -1,7 +1,5 @@
 """A fact that was not read cannot be taken for one that does not exist."""
 
-from __future__ import annotations
-
 from typing import get_args, get_origin, get_type_hints
 
 import pytest

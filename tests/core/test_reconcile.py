@@ -1,7 +1,5 @@
 """The reconcile loop: reads, locking, writes, termination and the resulting decision."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The hooks pass the conformance checks for the sample lifecycle with both apply strategies."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The `make demo` command, tested through its CLI."""
 
-from __future__ import annotations
-
 import io
 import shlex
 import shutil

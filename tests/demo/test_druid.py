@@ -1,7 +1,5 @@
 """The Druid simulator matches recorded response formats and advances tasks over time."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The Druid simulator responds to every request, whatever it stored before."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 

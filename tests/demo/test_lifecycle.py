@@ -1,7 +1,5 @@
 """Tenant lifecycle over HTTP with the real app, PostgreSQL and OpenBao, driven by the runner."""
 
-from __future__ import annotations
-
 import base64
 import io
 import os

@@ -1,7 +1,5 @@
 """conda-forge downloads handle concurrency, interruption and network failure."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """Sandbox server processes report failures and are cleaned up."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The documented administration commands have the documented effects."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The documented remediation procedures work when run command by command."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The documented repair SQL has the documented effects on a real server."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The documented restores run no batch and no init SQL again, and refresh no Secret too early."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

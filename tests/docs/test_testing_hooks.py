@@ -1,7 +1,5 @@
 """Runs the commands of docs/guides/testing-hooks.md in a shell, with a fake kubectl."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

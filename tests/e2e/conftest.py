@@ -1,7 +1,5 @@
 """Applies the `e2e` marker to these suites, which need more than Python packages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Router discovery, and the credentials and TLS settings used to connect to it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

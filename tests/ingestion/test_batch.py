@@ -1,7 +1,5 @@
 """Lifecycle of batch ingestions: native, SQL and Hadoop."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from typing import Literal

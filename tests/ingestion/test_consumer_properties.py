@@ -1,7 +1,5 @@
 """Mappings in consumerProperties, which Druid resolves under only four keys."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.druid.builders import spec

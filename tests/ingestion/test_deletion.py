@@ -1,7 +1,5 @@
 """Deletion stops owned tasks and supervisors, keeps unmanaged ones and can be unblocked."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.clients.druid.values import BasicAuth

@@ -1,7 +1,5 @@
 """Ingestion spec documents: parsing, error positions, equality, IDs and secret masking."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from contextlib import suppress

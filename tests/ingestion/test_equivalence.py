@@ -1,7 +1,5 @@
 """Real differences are found; tests/e2e/druid/test_policies.py covers Druid's normalization."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime, timedelta, timezone
 

@@ -1,7 +1,5 @@
 """Objects like those that druid-operator publishes work as they are."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

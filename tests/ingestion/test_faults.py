@@ -3,8 +3,6 @@
 A run without faults counts the writes of a scenario. Each write then fails in each way.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import json

@@ -1,7 +1,5 @@
 """The decision of each ingestion gate for given facts, and the order of the gates."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Sections and keys on the wrong level, which Druid ignores."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Unusual datasource names work or are rejected with a reason, and never block deletion."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks_demo.druid.server import Behaviour

@@ -1,7 +1,5 @@
 """Stored offsets of another stream, as the finished tasks of a supervisor reveal them."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

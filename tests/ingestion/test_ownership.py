@@ -1,7 +1,5 @@
 """Supervisor ownership: owned supervisors stay tracked, and unowned ones are not modified."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

@@ -1,7 +1,5 @@
 """Parsing and validation of the DruidIngestion spec."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reconciliation of a datasource's retention rules and compaction config."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

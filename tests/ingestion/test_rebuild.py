@@ -1,7 +1,5 @@
 """A batch that has run before is held if it appends, or if the cluster was rebuilt since."""
 
-from __future__ import annotations
-
 import json
 import re
 

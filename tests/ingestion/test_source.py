@@ -1,7 +1,5 @@
 """Ingestion specs read from a ConfigMap."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

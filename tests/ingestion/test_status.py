@@ -1,7 +1,5 @@
 """DruidIngestion status: stability, transitions and conformance to the CRD schema."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

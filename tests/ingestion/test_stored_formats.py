@@ -4,8 +4,6 @@ Each file has objects with the status that the release wrote, and what it had se
 further release is one more file.
 """
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

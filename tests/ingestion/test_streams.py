@@ -1,7 +1,5 @@
 """Lifecycle of streaming ingestions."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

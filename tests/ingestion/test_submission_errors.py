@@ -1,7 +1,5 @@
 """Submissions are retried after transient errors, but not after Druid rejects the content."""
 
-from __future__ import annotations
-
 import itertools
 import json
 

@@ -1,7 +1,5 @@
 """Non-streaming supervisors: scheduled batches and compaction."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Takeover of druid-operator objects, and adoption of unmanaged tasks and supervisors."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Init SQL on a PGO-managed cluster runs once, converges and preserves PGO's status."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

@@ -1,7 +1,5 @@
 """Init SQL gate decisions for the observed state of a cluster."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Init SQL hooks from request to record and removal, with and without Crunchy PGO."""
 
-from __future__ import annotations
-
 import json
 import re
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """The init SQL Job's precondition checks, and how its outcome is read."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

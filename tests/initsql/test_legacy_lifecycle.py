@@ -1,7 +1,5 @@
 """End-to-end init SQL for clusters with a legacy label value."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

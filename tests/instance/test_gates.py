@@ -1,7 +1,5 @@
 """Unit tests for every gate of an Instance, in gate order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

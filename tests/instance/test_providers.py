@@ -1,7 +1,5 @@
 """Provider-specific behaviour on servers configured like Amazon RDS and Azure."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.shared import manifests

@@ -1,7 +1,5 @@
 """Instance status on real servers: TLS, authentication, privileges, sweeps and deletion."""
 
-from __future__ import annotations
-
 import socket
 import uuid
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Instance spec validation and error messages."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

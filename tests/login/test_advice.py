@@ -1,7 +1,5 @@
 """Remediations in a PostgreSQLLogin's messages and the manual resolve their problems."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The guide's recipe for change data capture works with pg_recvlogical."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from contextlib import contextmanager

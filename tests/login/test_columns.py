@@ -1,7 +1,6 @@
 """A Custom login reads the columns that spec.columnGrants lists, and no others."""
 
 # ruff: noqa: S608  the names in the statements are the test's own
-from __future__ import annotations
 
 import pytest
 

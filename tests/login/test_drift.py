@@ -1,7 +1,6 @@
 """A login's status follows the catalog after what owners and DBAs do by hand."""
 
 # ruff: noqa: S608  the names in the statements are the test's own
-from __future__ import annotations
 
 import re
 

@@ -1,7 +1,5 @@
 """A login's lifecycle ends in the same state when writes are interrupted, lost or repeated."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

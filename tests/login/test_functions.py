@@ -1,7 +1,6 @@
 """A Custom login executes the functions that spec.functionGrants lists, and keeps no others."""
 
 # ruff: noqa: S608  the names in the statements are the test's own
-from __future__ import annotations
 
 from contextlib import suppress
 

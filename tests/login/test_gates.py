@@ -1,7 +1,5 @@
 """Unit tests for the gates of a PostgreSQLLogin: wait reasons and next actions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.account.ownership.registration import InsertRow

@@ -1,7 +1,5 @@
 """A Custom login has the privileges that spec.grants lists, and no others."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

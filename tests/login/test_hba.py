@@ -1,7 +1,5 @@
 """The documented pg_hba.conf lines admit the required roles and no others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import psycopg

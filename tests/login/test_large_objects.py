@@ -1,7 +1,5 @@
 """Large objects, which any role can create, are reported with fixes that work."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

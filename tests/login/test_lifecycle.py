@@ -1,7 +1,5 @@
 """The lifecycle of a PostgreSQLLogin on real servers, from first sync to deletion."""
 
-from __future__ import annotations
-
 import psycopg
 import pytest
 

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608, ISC004  tables of SQL
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Privileges are granted and revoked as the Tenant's role: remediation when it cannot log in."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 

@@ -3,8 +3,6 @@
 The oracle is independent of the controller's query: the login runs real statements.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

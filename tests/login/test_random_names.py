@@ -1,7 +1,5 @@
 """No name in functionGrants or columnGrants becomes anything but an identifier in SQL."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """However an owner reorganizes its database, a failure names a next step that resolves it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """A login whose server was dumped and restored: the same names and passwords, and other OIDs."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Advice about roles and extensions works for the role that it addresses."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.accounts.privileges import follow

@@ -1,7 +1,5 @@
 """The controller and the CRD accept the same values of spec.access and the lists of grants."""
 
-from __future__ import annotations
-
 import json
 import random
 

@@ -1,7 +1,6 @@
 """A reported problem blocks neither a password change nor a downgrade."""
 
 # ruff: noqa: S608  the names in the statements are the test's own
-from __future__ import annotations
 
 import pytest
 

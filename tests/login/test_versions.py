@@ -1,7 +1,5 @@
 """PostgreSQLLogin lifecycle through the hooks, on every version."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.accounts.environment import TenantEnvironment, try_sql

@@ -3,8 +3,6 @@
 tests/e2e/chart builds them with kustomize itself.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

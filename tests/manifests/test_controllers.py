@@ -1,7 +1,5 @@
 """Metacontroller configuration: parents, children, hooks and webhook settings."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

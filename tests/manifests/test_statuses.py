@@ -3,8 +3,6 @@
 A rejected status leaves the object without any. Each seed runs one object through its lifecycle.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

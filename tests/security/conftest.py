@@ -1,7 +1,5 @@
 """Fixtures: the complete controller with real servers and mutually untrusted users."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

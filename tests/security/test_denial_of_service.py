@@ -3,8 +3,6 @@
 None of them blocks the probes, or Metacontroller's requests for other objects.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

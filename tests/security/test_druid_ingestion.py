@@ -1,7 +1,5 @@
 """Write access to a DruidIngestion, Service or status, or the hook token, gains no privilege."""
 
-from __future__ import annotations
-
 import base64
 import json
 import zlib

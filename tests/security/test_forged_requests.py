@@ -1,7 +1,5 @@
 """Requests forged with the hook token have no effect: the API server is authoritative."""
 
-from __future__ import annotations
-
 import uuid
 
 import pytest

@@ -1,7 +1,5 @@
 """Attacks by a user who can create ConfigMaps and PostgresClusters in one namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path

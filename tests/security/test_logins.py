@@ -1,7 +1,5 @@
 """Privilege escalation attempts through a PostgreSQLLogin, from its own or another namespace."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from contextlib import contextmanager

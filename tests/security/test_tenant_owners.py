@@ -1,7 +1,5 @@
 """A Tenant's owner attempts to escalate privileges or disrupt other Tenants."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import suppress
 

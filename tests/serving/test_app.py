@@ -1,7 +1,5 @@
 """HTTP application: authentication, validation, responses, metrics and request logs."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

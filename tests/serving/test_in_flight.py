@@ -1,7 +1,5 @@
 """InFlightLimiter: concurrency limits per resource and per namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack
 

@@ -1,7 +1,5 @@
 """The real server process: limits, stopping, memory, TLS."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

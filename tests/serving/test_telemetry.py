@@ -1,7 +1,5 @@
 """Log format, secret redaction and metrics."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

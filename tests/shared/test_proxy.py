@@ -4,8 +4,6 @@ The expected values are the results of Go 1.26's http.ProxyFromEnvironment, wrap
 NewProxierWithNoProxyCIDR of k8s.io/apimachinery 0.36. No test here connects anywhere.
 """
 
-from __future__ import annotations
-
 import os
 import random
 

@@ -1,7 +1,5 @@
 """A simulated API server whose list continuations can expire."""
 
-from __future__ import annotations
-
 from metalocal.cluster.server import ApiServer
 from metalocal.http_server import Request, Response, Upgrade
 

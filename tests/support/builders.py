@@ -1,7 +1,5 @@
 """Builders for API objects and for the observed state of a healthy environment."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The demo environment, with the real HTTP server, reconciled only when a test asks."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from contextlib import contextmanager

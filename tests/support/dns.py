@@ -1,7 +1,5 @@
 """A fake DNS resolver that maps host names to loopback addresses only."""
 
-from __future__ import annotations
-
 import socket
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Call the hooks of a CompositeController as the application does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

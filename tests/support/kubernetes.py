@@ -1,7 +1,5 @@
 """The real Kubernetes client on metalocal's simulated API, without a socket in between."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable, Iterable, Mapping

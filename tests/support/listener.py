@@ -1,7 +1,5 @@
 """A raw socket server for malformed or slow responses, and a resolver for one name."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """OpenBao policies, a fault-injecting proxy, and tokens for the Kubernetes auth method."""
 
-from __future__ import annotations
-
 import base64
 import copy
 import json

@@ -1,7 +1,5 @@
 """Connect to PostgreSQL as an application does, with the values of its Secret."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The clock is simulated too, so a test decides what happens between two polls. Th
 races and timeouts that tests/e2e/apiserver/test_plugin.py cannot arrange with the real kubectl.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

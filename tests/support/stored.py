@@ -11,8 +11,6 @@ roles.sql      the server's roles, as pg_dumpall wrote them without passwords, i
 logins.sql     the memberships and privileges of its PostgreSQLLogins, if it had that kind
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Helpers for table-driven tests: named parameter rows and decision summaries."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

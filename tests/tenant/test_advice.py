@@ -3,8 +3,6 @@
 Each case causes a problem on real servers, waits for its message, and runs the advice verbatim.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Concurrent, stale and interrupted requests create or delete a Tenant exactly once."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

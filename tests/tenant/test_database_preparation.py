@@ -1,7 +1,5 @@
 """Preparation of a new database before its owner can log in, and the Secret once Ready."""
 
-from __future__ import annotations
-
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.faults import FaultInjector

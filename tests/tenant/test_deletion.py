@@ -1,7 +1,5 @@
 """Tenant deletion: step order, ownership checks and recovery from blockers."""
 
-from __future__ import annotations
-
 import psycopg
 import pytest
 

@@ -1,7 +1,5 @@
 """Unit tests for every deletion gate of a Tenant with deletionPolicy Delete."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

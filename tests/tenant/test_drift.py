@@ -1,7 +1,5 @@
 """Drift and outages on a Ready Tenant: the problem is reported and the Tenant recovers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

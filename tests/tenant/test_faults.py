@@ -1,7 +1,5 @@
 """A Tenant's lifecycle ends in the same state when writes are interrupted, lost or repeated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

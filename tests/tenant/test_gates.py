@@ -1,7 +1,5 @@
 """Unit tests for every provisioning gate of a Tenant, in gate order."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

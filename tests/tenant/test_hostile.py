@@ -1,7 +1,5 @@
 """A hostile database owner cannot run code as the admin role or mislead the controller."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A matching name does not establish ownership: unverified objects are never taken over."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

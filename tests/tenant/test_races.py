@@ -1,7 +1,5 @@
 """A Tenant converges to the same state after any sequence of events and faults."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tenants after an upgrade by dump and restore, which can assign one Tenant's OID to another."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

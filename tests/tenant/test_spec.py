@@ -1,7 +1,5 @@
 """Tenant spec validation, effective names and error messages."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tenant lifecycle through the hooks, on every version."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.shared import manifests

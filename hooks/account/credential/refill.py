@@ -1,7 +1,5 @@
 """Recognize a restored OpenBao, and find the password with which it can be refilled."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Postgres, Row, StoredCredential

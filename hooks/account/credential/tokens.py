@@ -1,7 +1,5 @@
 """The values of rotate-now, called tokens: which are pending, and which the registry remembers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ An existing account keeps the last valid value of an invalid option, and has a w
 has no such value, and would become Ready with less than it asked for.
 """
 
-from __future__ import annotations
-
 from hooks.account.facts import AccountFacts, Observed
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE, INVALID_SPEC
 from hooks.account.role import settings as role_settings

@@ -1,7 +1,5 @@
 """Parse the labels, annotations and extra keys of a Secret. Each ValueError names the fix."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -11,8 +11,6 @@ Only placeholders become template code. Other text with a brace is quoted, as ab
 cannot call template functions or read other fields of the credential.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

@@ -4,8 +4,6 @@ A parameter that is added to `ALLOWED` also needs a value in `session_settings.p
 not apply to the controller's own sessions.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from decimal import Decimal

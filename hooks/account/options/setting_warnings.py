@@ -1,7 +1,5 @@
 """Warn about role settings that are valid, and are applied, but rarely do what was meant."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

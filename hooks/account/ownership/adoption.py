@@ -1,7 +1,5 @@
 """The adoption steps, and the advice that names them in a status."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Literal, get_args

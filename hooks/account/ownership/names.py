@@ -1,7 +1,5 @@
 """Compare the names in a spec with those that a registry row records."""
 
-from __future__ import annotations
-
 from hooks.account.spec import AccountSpec
 from hooks.clients import Row
 

@@ -5,8 +5,6 @@ its Instance, the OIDs in that row, the UID in the credential's metadata, and th
 owner reference. The row is written first, and only if no other object claims its names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

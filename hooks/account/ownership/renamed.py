@@ -1,7 +1,5 @@
 """Advice for a role or database whose recorded OID now has another name."""
 
-from __future__ import annotations
-
 from hooks.core.messages import sentences
 from hooks.core.text import quote
 

@@ -1,7 +1,5 @@
 """The connection limit that an Instance sets for an account."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

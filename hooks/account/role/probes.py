@@ -1,7 +1,5 @@
 """The test logins of an account: on the server, and through the client endpoint."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hooks.account.credential.facts import CredentialFacts, in_use, read_age

@@ -5,8 +5,6 @@ no longer declared, and still has the recorded value. While the annotation is in
 refuses a part of it, the record takes its place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Warn of access that an account has although an administrator or a team meant to end it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from hooks.account.facts import AccountFacts

@@ -8,8 +8,6 @@ The login is postponed while the server has few free connections. Only three thi
 change of address, a new account's Ready, and a scheduled rotation.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.account.facts import AccountFacts, Provision

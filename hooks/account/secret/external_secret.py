@@ -1,7 +1,5 @@
 """Render the ExternalSecret of an account, and the values that its Secret must have."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from urllib.parse import quote
 

@@ -1,7 +1,5 @@
 """The observed ExternalSecret and Secret of an account."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The default is the store that `hooks onboard` creates. A store named `openbao` i
 ExternalSecret already refers to it, and used where it is the only SecretStore in the namespace.
 """
 
-from __future__ import annotations
-
 from hooks.account.spec import AccountSpec
 from hooks.clients import Resource, Services
 from hooks.shared.manifests import Manifest

@@ -7,8 +7,6 @@ No request is retried and no redirect is followed. After a timeout the outcome i
 reading the state is safer than a second attempt.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from hooks.clients.druid.cluster import STATS_PAUSE_SECONDS, Druid

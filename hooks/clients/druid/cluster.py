@@ -4,8 +4,6 @@ A 404 means "not found" only if its body is Druid's. Any other 404 comes from a 
 forward the request, and treating it as absence would resubmit a running ingestion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
 from itertools import chain, islice

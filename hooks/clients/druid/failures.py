@@ -6,8 +6,6 @@ exception. Messages quote user input, so they are never searched for keywords. A
 error counts as transient: a retry is cheap, because Druid accepts each id only once.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from http import HTTPStatus

@@ -5,8 +5,6 @@ and the exception on its error pages are returned as messages. Any other text co
 server that is not Druid.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -4,8 +4,6 @@ Native, Hadoop and streaming tasks write `ingestionStatsAndErrors`, with one ent
 for compaction. SQL writes `multiStageQuery`, whose counters are per stage and worker.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Interpret Druid's response to a submission or a configuration change."""
 
-from __future__ import annotations
-
 import json
 
 from hooks.clients.druid.failures import Failure

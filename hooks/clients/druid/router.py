@@ -4,8 +4,6 @@ Those are rejected credentials, a missing leader, overload and redirects. Caller
 responses that concern their request.
 """
 
-from __future__ import annotations
-
 import base64
 from dataclasses import dataclass, field
 from http import HTTPStatus

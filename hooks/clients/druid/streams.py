@@ -1,7 +1,5 @@
 """Parse what Druid reveals about the offsets of a stream. No API returns the stored offsets."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Certificates are passed as bytes, because they come from Secrets. OpenSSL loads 
 only from a file, so it gets an anonymous one in memory.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import ssl

@@ -1,7 +1,5 @@
 """Connection pools for all Routers, one per URL and TLS configuration."""
 
-from __future__ import annotations
-
 import threading
 from collections import OrderedDict
 from pathlib import Path

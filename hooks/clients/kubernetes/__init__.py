@@ -4,8 +4,6 @@ One `ApiServer` holds the connections for the lifetime of the process, and all t
 `bind` returns the client for one request.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from hooks.clients.kubernetes import account

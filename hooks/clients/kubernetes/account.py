@@ -1,7 +1,5 @@
 """The API server's address and credentials, from the Pod's ServiceAccount or a kubeconfig."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Sequence
 from functools import partial

@@ -4,8 +4,6 @@ The kubernetes package has other rules: the last `current-context` wins, an empt
 and a plugin runs in the directory of the cluster's file.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

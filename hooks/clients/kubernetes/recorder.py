@@ -1,7 +1,5 @@
 """Write Events in a background thread, so that a failure neither fails nor delays a sync."""
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The values that the Kubernetes client takes and returns."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

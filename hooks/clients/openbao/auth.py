@@ -5,8 +5,6 @@ for each login, because the kubelet and administrators replace them. Rejected cr
 sent again until a backoff has passed. A token file is read for each request: its writer renews it.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Callable

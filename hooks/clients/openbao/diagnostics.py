@@ -1,7 +1,5 @@
 """The requests with which `kubectl hooks check` examines a server. None writes a secret."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from http import HTTPStatus

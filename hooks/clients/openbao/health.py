@@ -1,7 +1,5 @@
 """What the health response reveals about a server: its product, its edition and its state."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

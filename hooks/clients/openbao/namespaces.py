@@ -3,8 +3,6 @@
 Health and the seal status describe only the server, so the text of a refusal is the only evidence.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import NamedTuple
 

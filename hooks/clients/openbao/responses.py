@@ -1,7 +1,5 @@
 """Tell the responses of OpenBao's API from those of an ingress, a proxy or another server."""
 
-from __future__ import annotations
-
 import json
 from http import HTTPStatus
 from typing import Any

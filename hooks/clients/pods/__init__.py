@@ -1,7 +1,5 @@
 """Running psql in a container of a Pod."""
 
-from __future__ import annotations
-
 from hooks.clients.pods.psql import Psql
 from hooks.clients.pods.websocket import WebSocketExec
 

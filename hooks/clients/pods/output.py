@@ -1,7 +1,5 @@
 """Parse psql's output for how the script ended and what failed, without keeping any text."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 No error quotes the SQL, its results or a server message.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from hooks.core.errors import EffectError, Unavailable

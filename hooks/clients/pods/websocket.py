@@ -5,8 +5,6 @@ The exit code is read from the Status on the error channel. An empty channel mea
 is unknown; it never means success.
 """
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The adapter for PostgreSQL servers, 13 and newer."""
 
-from __future__ import annotations
-
 from hooks.clients.postgres.servers import PostgresServers
 
 __all__ = ["PostgresServers"]

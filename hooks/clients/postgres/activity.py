@@ -4,8 +4,6 @@ Only shared catalogs are read, and never the text of a query. For a role that it
 the admin role sees the name and the application of a session, but not its state or its times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 

@@ -11,8 +11,6 @@ controller sets no search path in which such a trigger would work, because a tea
 run by accident.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager

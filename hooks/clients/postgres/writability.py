@@ -4,8 +4,6 @@ A commit that waits for a synchronous standby ignores every timeout and outlives
 attempt would occupy another connection, so no write begins while one is known to wait.
 """
 
-from __future__ import annotations
-
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.core.errors import Unavailable

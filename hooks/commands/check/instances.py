@@ -1,7 +1,5 @@
 """Check each PostgreSQLInstance with the diagnosis of `hooks why`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Check that the ClusterSecretStore can connect to the vault. External Secrets does not."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """What to run and to read after a diagnosis."""
 
-from __future__ import annotations
-
 import shlex
 
 from hooks.commands import finalizers, kinds

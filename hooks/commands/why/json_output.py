@@ -1,7 +1,5 @@
 """Format a diagnosis for `-o json`."""
 
-from __future__ import annotations
-
 from hooks.commands.why.advice import next_steps
 from hooks.diagnosis import Diagnosis, ExplainedKind
 from hooks.shared import manifests

@@ -3,8 +3,6 @@
 No command names an object that was found to be missing.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from shlex import quote
 

@@ -1,7 +1,5 @@
 """Format a diagnosis as text."""
 
-from __future__ import annotations
-
 from hooks.commands import finalizers
 from hooks.commands.why.advice import NO_STATUS_PAGE, next_steps
 from hooks.commands.why.explained import CLUSTER

@@ -7,8 +7,6 @@ except after a rebuild of the cluster, which would repeat old loads over later r
 Druid may have purged its task history, so this is only a safeguard.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ from status.history, so it outlasts the task in Druid.
 Such a run stays Succeeded, because a retry would have the same result, but its object is not Ready.
 """
 
-from __future__ import annotations
-
 from hooks.clients.druid.values import Document, Rows
 from hooks.ingestion.runs import Run
 from hooks.shared.manifests import Manifest

@@ -4,8 +4,6 @@ The Service must be in the object's namespace, have druid-operator's labels and 
 an administrator allowed its host. A user therefore cannot direct requests to an arbitrary host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

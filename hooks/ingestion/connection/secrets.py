@@ -3,8 +3,6 @@
 A Secret is used only if its keys show that it is meant for Druid, or if its owner has allowed it.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Container
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ In its format, `reason` has Druid's response and `message` the event's name. Tha
 round, but users' tools depend on it. The fields change only on a submission, rejection or stop.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from dataclasses import replace

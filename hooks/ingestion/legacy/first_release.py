@@ -5,8 +5,6 @@ It formatted numbers differently before hashing, so its hashes in `status.histor
 derived ID: that ID depends on the object's UID, so no other object's task can have it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ An object never overwrites or removes a value that another object specifies. Ret
 protect data that outlives the object, so only removing them from the spec clears them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 

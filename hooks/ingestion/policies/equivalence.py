@@ -3,8 +3,6 @@
 Druid adds defaults, drops unknown fields and reformats values, so equal JSON is too strict a test.
 """
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The gates for retention rules and compaction."""
 
-from __future__ import annotations
-
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import reasons

@@ -4,8 +4,6 @@ Druid does not record who set retention rules or compaction, so the objects are 
 server. This happens only before a write and while there is drift, never in an idle sync.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 The copy in the hook request only detects changes. What is submitted is read from the API server.
 """
 
-from __future__ import annotations
-
 from hooks.clients import Kubernetes, Resource
 from hooks.core.contract import Request
 from hooks.core.errors import Denied

@@ -3,8 +3,6 @@
 Druid converts every other value to a string, so Kafka would get `{type=environment, variable=X}`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.clients.druid.values import Document

@@ -1,7 +1,5 @@
 """Where Druid reads the common keys of an ingestion spec, for each type that is known."""
 
-from __future__ import annotations
-
 from hooks.clients.druid.values import Document
 from hooks.ingestion.spec.model import STREAM_TYPES, Type
 

@@ -11,8 +11,6 @@ A list of secret names would always lag behind other clients. `context` holds Dr
 so it is masked by name. Hashes use the unmasked spec.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,8 +3,6 @@
 Druid's exports have some keys in two places, so an equal copy is no mistake.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.clients.druid.values import Document

@@ -1,7 +1,5 @@
 """Parse and validate a DruidIngestion without any I/O. Unknown fields are ignored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal
 

@@ -1,7 +1,5 @@
 """Detect changes that were made to a supervisor directly in Druid."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

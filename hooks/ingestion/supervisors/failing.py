@@ -4,8 +4,6 @@ Druid counts a failure only if a run of the supervisor found the task active. If
 and fails between two runs, the supervisor therefore stays healthy.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import takewhile
 

@@ -4,8 +4,6 @@ Before version 34, Druid ignores the ID of a stream's supervisor and names it by
 The specs that those versions return have no ID.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 

@@ -11,8 +11,6 @@ Comparing the old and the new spec would miss a reset, and matching topics again
 would run a user's regular expression.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import astuple, replace
 from datetime import timedelta

@@ -5,8 +5,6 @@ records when the next run is due. Druid keeps finished tasks across edits, but f
 two days or a restart, so the status also keeps a failure until a later task has finished.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

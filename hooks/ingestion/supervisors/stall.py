@@ -9,8 +9,6 @@ among them. The warnings that make an object not Ready also end with a submissio
 object on a quiet topic would never become Ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Druid stores one set of offsets per supervisor ID, under the name of the stream 
 committed. Only a reset changes that name, even if the supervisor is terminated.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from hooks.clients.druid.parsing import string

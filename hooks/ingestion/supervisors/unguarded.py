@@ -5,8 +5,6 @@ suspension stay. A refusal is recorded in the run's warning, which also ends the
 Druid stops a supervisor before it updates it, so one that is missing after an attempt is put back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Ask the API server what a ServiceAccount may do, whichever roles grant it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

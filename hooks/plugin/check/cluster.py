@@ -1,7 +1,5 @@
 """The reads that several checks share."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Sequence

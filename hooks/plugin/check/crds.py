@@ -1,7 +1,5 @@
 """Check the installed CRDs against those that the plugin's release ships."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Check the scope, the flags and the permissions of External Secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.commands import kinds, store_provider

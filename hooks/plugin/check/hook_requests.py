@@ -5,8 +5,6 @@ its cause, and teams can write Events. So one fails the check only if objects th
 agree with it, and nothing of its text reaches the output.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

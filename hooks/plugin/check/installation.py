@@ -1,7 +1,5 @@
 """Find the installation, decide which checks apply, and run them concurrently."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Check the CRD, the scope, the flags and the permissions of Metacontroller."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from hooks.commands.check import results

@@ -1,7 +1,5 @@
 """Check that a Prometheus selects the ServiceMonitor and the rules, if they are installed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 

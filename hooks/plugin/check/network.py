@@ -1,7 +1,5 @@
 """Check that NetworkPolicies let Metacontroller call the controller."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from hooks.commands.check.results import NETWORK_POLICY, Result, failed, not_checked, passed

@@ -1,7 +1,5 @@
 """Check Kubernetes, and what Metacontroller and External Secrets have in common."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ A real Tenant shows the faults that rules miss. It is deleted only by its UID, b
 imitate a name or a label.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import signal

@@ -1,7 +1,5 @@
 """The Tenant or login that a command connects as, from its status."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass

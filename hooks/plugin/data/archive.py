@@ -1,7 +1,5 @@
 """Read what an archive contains, through pg_restore."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

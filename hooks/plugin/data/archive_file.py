@@ -1,7 +1,5 @@
 """Open an archive on the user's machine, and refuse any other file before a Pod is created."""
 
-from __future__ import annotations
-
 import io
 import sys
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Beside the script, the Pod writes NUL bytes to stderr. These keepalives tell a d
 a slow script, and keep a proxy from closing the connection as idle.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

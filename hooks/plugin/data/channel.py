@@ -4,8 +4,6 @@
 line, and a file only with its checksum. Whatever is safe to repeat is retried during an outage.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import subprocess

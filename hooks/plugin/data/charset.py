@@ -1,7 +1,5 @@
 """Convert text between an archive's encoding and a Workspace, which takes any bytes for UTF-8."""
 
-from __future__ import annotations
-
 import codecs
 
 _LOSSLESS = "surrogateescape"

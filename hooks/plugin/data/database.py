@@ -1,7 +1,5 @@
 """The target of a restore: what it contains, and the transaction that fills it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Parse the output of pg_restore into the entries of an archive. Nothing is run."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The option --exclude: what it matches, what goes with that, and how to advise it."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

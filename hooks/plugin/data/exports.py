@@ -1,7 +1,5 @@
 """Save the files that psql has written in the Pod on the user's machine."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator

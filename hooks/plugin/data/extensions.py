@@ -1,7 +1,5 @@
 """Decide who installs the extensions of an archive. Nothing is run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Handle Ctrl-C, a termination and a closed terminal alike."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

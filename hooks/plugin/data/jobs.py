@@ -9,8 +9,6 @@ its writes for ever. So a job has its own process group, and keeps its state in 
 - `$0.code` appears last, with its exit code.
 """
 
-from __future__ import annotations
-
 import shlex
 
 # The key pgpass has the username together with its password, which a rotation changes at once.

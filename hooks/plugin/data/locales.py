@@ -1,7 +1,5 @@
 """Compare how the source database and the target treat text."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -4,8 +4,6 @@ The weights are those of PostgreSQL 18.6, which locks each new relation, and eac
 another one refers to. Version 13 locks little more than the relations.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

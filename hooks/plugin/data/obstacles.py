@@ -1,7 +1,5 @@
 """Find the objects that the Tenant's role is known to be unable to create. Nothing is run."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The tables that pg_dump omits without a warning, because they belong to an extension."""
 
-from __future__ import annotations
-
 from hooks.plugin.data import database, progress
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure

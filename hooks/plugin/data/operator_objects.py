@@ -1,7 +1,5 @@
 """Find what an operator has put into the source database. Nothing is run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hooks.core.operators import OPERATORS

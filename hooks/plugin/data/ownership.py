@@ -1,7 +1,5 @@
 """Sort the entries of an archive by whether the Tenant's role will own them. Nothing is run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hooks.core import advice

@@ -4,8 +4,6 @@ Only a superuser may store a parameter that the session does not know, and a ses
 an extension only once it has loaded the extension's library.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The lifecycle of the temporary Pod."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import subprocess

@@ -1,7 +1,5 @@
 """The manifest of the temporary Pod, and what its status means."""
 
-from __future__ import annotations
-
 import shlex
 
 from hooks.core.text import printable

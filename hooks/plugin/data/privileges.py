@@ -1,7 +1,5 @@
 """Translate the grants and policies of an archive to the roles of a Tenant. Nothing is run."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

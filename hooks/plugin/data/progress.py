@@ -1,7 +1,5 @@
 """What the commands print to stderr: lasting lines, and on a terminal the current stage."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 

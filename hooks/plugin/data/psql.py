@@ -1,7 +1,5 @@
 """`kubectl hooks psql`: run psql with the credentials of a Tenant or login."""
 
-from __future__ import annotations
-
 import io
 import re
 import sys

@@ -1,7 +1,5 @@
 """Find the objects that read tables with row security as their own owners. Nothing is run."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

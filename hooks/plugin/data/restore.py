@@ -1,7 +1,5 @@
 """`kubectl hooks restore`: fill a Tenant's empty database from an archive, in one transaction."""
 
-from __future__ import annotations
-
 import sys
 from argparse import Namespace
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Keep the functions that a role could call when it becomes a login, or name them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ its row security is forced. The Tenant's role becomes the owner of every table a
 and the roles that are mapped to the same one share their policies.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Keep what each unqualified name means: during the restore, and for each role afterwards."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Run the plan of a restore, and explain a statement that fails."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

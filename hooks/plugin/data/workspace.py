@@ -4,8 +4,6 @@ Each is one of the `jobs`, and is reached through the `channel`. Its receipt has
 size and checksum of its output, and the end of its error output.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Decide which roles keep their access to an adopted database, and describe the side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.account.facts import AccountFacts

@@ -1,7 +1,5 @@
 """The writes of an adoption. It can be interrupted after any of them, and repeated."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

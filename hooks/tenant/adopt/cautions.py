@@ -1,7 +1,5 @@
 """Word what an administrator must know first about an adoption. This does no I/O."""
 
-from __future__ import annotations
-
 from hooks.account.facts import AccountFacts
 from hooks.core import other_clusters
 from hooks.tenant import steps

@@ -7,8 +7,6 @@ has no special attributes. Two roles matter here, and in an import they often di
 - the *owner* is the role that owns the database now, such as `postgres` or `billing-group`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.account.facts import AccountFacts

@@ -1,7 +1,5 @@
 """Decide which unverified slots an adoption locks out, and name what it leaves open or lifts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

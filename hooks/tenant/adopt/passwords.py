@@ -1,7 +1,5 @@
 """Keep an account's password: a new one is planned only if the existing one is known to be lost."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.account.credential import refill

@@ -1,7 +1,5 @@
 """The checks that every adoption passes before its first write. They do no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.account.credential.gates import is_unused

@@ -4,8 +4,6 @@ A sync would otherwise take the row for a restored one, and revoke again. That i
 role predates the revocation, which shows when it rejects the stored password.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.account.credential import tokens

@@ -1,7 +1,5 @@
 """Observe a Tenant and its logins, plan their adoption, and apply it if it is approved."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ Only a password ties it to a role: one in OpenBao under its UID, or one in its S
 The role's name proves nothing, because it comes from a team's spec.
 """
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 from typing import get_args

@@ -1,7 +1,5 @@
 """Take the inspector screenshot for README.md: `make pictures`."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

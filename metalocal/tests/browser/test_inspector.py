@@ -1,7 +1,5 @@
 """End-to-end tests of the inspector UI in a real browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

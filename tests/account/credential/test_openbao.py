@@ -1,7 +1,5 @@
 """Tenant behaviour when OpenBao is sealed, unresponsive, rate-limited or denies access."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

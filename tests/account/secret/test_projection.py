@@ -1,7 +1,5 @@
 """Projection of the credential into the Secret: name conflicts, contents and repair."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from copy import deepcopy
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Selection of the ExternalSecret's SecretStore when no store is configured."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures that run the contract tests against the Druid simulator."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

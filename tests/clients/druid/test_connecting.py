@@ -1,7 +1,5 @@
 """Connections to the Druid Router: TLS trust and credentials."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Contract tests for users and permissions, valid for any Druid with basic authentication."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.clients.druid.values import BasicAuth, Forbidden, Unauthorized

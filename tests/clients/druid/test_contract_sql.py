@@ -1,7 +1,5 @@
 """Contract tests for SQL ingestion, valid for any Druid with multi-stage-query loaded."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

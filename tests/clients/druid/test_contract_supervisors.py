@@ -3,8 +3,6 @@
 No broker is needed: Druid accepts a supervisor whose brokers it cannot reach.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Callable

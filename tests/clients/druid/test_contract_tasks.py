@@ -1,7 +1,5 @@
 """Contract tests for batch tasks, valid for any Druid with native ingestion."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import timedelta

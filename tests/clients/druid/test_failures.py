@@ -1,7 +1,5 @@
 """Errors are classified by status, category and exception class, whatever their message says."""
 
-from __future__ import annotations
-
 import json
 import random
 

@@ -1,7 +1,5 @@
 """Druid client errors: Router failures, malformed responses and secret redaction."""
 
-from __future__ import annotations
-
 import json
 import traceback
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Parsing of task report formats that the recordings do not fully cover."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hooks.clients.druid.reports import report

@@ -1,7 +1,5 @@
 """How the client interprets recorded Druid responses to submitted specs."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

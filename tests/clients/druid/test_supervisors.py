@@ -1,7 +1,5 @@
 """How the client interprets recorded Druid responses about supervisors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """How the client interprets recorded Druid responses about tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from decimal import Decimal
 

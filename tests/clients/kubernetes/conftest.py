@@ -1,7 +1,5 @@
 """Fixtures: the API server simulator, and a stub server for abnormal responses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path

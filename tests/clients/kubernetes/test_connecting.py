@@ -1,7 +1,5 @@
 """Kubernetes client connections: kubeconfig, ServiceAccount token and TLS trust."""
 
-from __future__ import annotations
-
 import ssl
 import traceback
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Kubernetes client errors: API server failures, invalid responses and secret redaction."""
 
-from __future__ import annotations
-
 import json
 import traceback
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """For the same kubeconfig, `hooks why` and metalocal send what the real kubectl sends."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Reads from the API server simulator through the real client."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

@@ -1,7 +1,5 @@
 """Each test runs on a real OpenBao and a real Vault; a proxy injects faults."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 from pathlib import Path

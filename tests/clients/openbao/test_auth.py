@@ -1,7 +1,5 @@
 """Authentication to a real OpenBao, and handling of expired or revoked tokens."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

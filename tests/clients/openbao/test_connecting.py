@@ -1,7 +1,5 @@
 """Credential store connections: server address and TLS trust."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Credential store errors: server failures, races and secret redaction."""
 
-from __future__ import annotations
-
 import traceback
 from pathlib import Path
 

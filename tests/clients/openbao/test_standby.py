@@ -1,7 +1,5 @@
 """A real cluster with a lagging standby that serves stale reads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

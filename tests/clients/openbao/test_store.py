@@ -1,7 +1,5 @@
 """The credential store on a real KV v2 mount, with the documented policy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

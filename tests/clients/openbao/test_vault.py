@@ -1,7 +1,5 @@
 """Where HashiCorp Vault differs from OpenBao."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

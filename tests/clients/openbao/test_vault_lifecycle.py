@@ -1,7 +1,5 @@
 """A Tenant and a PostgreSQLLogin, from creation through rotation to deletion, on Vault."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

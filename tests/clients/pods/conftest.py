@@ -1,7 +1,5 @@
 """A PostgreSQL server with trust authentication on its socket, as in a database container."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Realistic scripts run by the real psql on a real server, and the reported results."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """pods/exec over a real WebSocket, to a real psql in a simulated container."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A shared real PostgreSQL with TLS; each test has its own registry and names."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack, closing

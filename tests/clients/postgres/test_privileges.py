@@ -1,7 +1,6 @@
 """The database owner grants and revokes a login's privileges."""
 
 # ruff: noqa: S608  the names in the statements are the test's own
-from __future__ import annotations
 
 import secrets
 import threading

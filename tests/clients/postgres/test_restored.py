@@ -1,7 +1,5 @@
 """After a restore from a dump, a recorded OID may belong to an unrelated object."""
 
-from __future__ import annotations
-
 import secrets
 from contextlib import ExitStack
 from dataclasses import replace

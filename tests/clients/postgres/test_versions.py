@@ -1,7 +1,5 @@
 """Adapter behaviour and tenant lifecycle across PostgreSQL versions and admin roles."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """One control plane and one installation, which the tests share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """DruidIngestion builders and a Druid simulator behind a Kubernetes Service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -4,8 +4,6 @@ Nothing runs in the Pods. A test writes the result of a Job into its Pod's statu
 controller reacts to it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

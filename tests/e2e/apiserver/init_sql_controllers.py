@@ -4,8 +4,6 @@ The controller runs under its own ServiceAccount. Metacontroller is real if META
 set, and has only the documented permissions.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import sys

@@ -1,7 +1,5 @@
 """Manifests for databaseInitSQL tests: PostgresClusters, their instances, and RBAC."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Lists the controller's granted and used RBAC permissions, and revokes one temporarily."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

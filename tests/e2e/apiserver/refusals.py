@@ -1,7 +1,5 @@
 """Collects the API server's validation errors and the validation rules of the CRDs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import yaml

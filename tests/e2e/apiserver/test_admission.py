@@ -1,7 +1,5 @@
 """API server validation of Tenants and Instances, and its error messages."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Deletion of Tenants, Instances and namespaces, in each kubectl cascade mode."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Lifecycle of each ingestion type on a real API server, with a Druid simulator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """databaseInitSQL on a real API server, with real admission, RBAC, Jobs and pruning."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The PostgresCluster CRD is created if absent and never overwrites an operator's CRD."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The API server accepts the installation manifests, which behave as documented."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

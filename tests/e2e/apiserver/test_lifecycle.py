@@ -1,7 +1,5 @@
 """Lifecycle of the Instance and Tenant samples on a real API server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

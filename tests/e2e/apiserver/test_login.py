@@ -1,7 +1,5 @@
 """PostgreSQLLogin lifecycle and validation on a real API server."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from typing import Any

@@ -1,7 +1,5 @@
 """metalocal with a real API server, and the documented export of cluster objects."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ The permissions are first restricted as metacontroller/base/rbac.yaml describes.
 to all Secrets would mask the permission for admin Secrets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

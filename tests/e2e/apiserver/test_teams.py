@@ -1,7 +1,5 @@
 """Team permissions through the built-in roles, and the Instance deletion admission policy."""
 
-from __future__ import annotations
-
 import yaml
 
 from hooks.shared import manifests

@@ -1,7 +1,5 @@
 """Uninstalling leaves no cluster objects, in the documented order or by finalizer removal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

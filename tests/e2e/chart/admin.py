@@ -1,7 +1,5 @@
 """Runs kubectl and Helm as a cluster administrator."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Module-scoped control plane with third-party CRDs installed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

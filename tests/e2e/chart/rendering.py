@@ -1,7 +1,5 @@
 """Renders the manifests with kubectl and the chart with Helm, for comparison."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

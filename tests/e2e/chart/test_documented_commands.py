@@ -1,7 +1,5 @@
 """Runs the documented commands for partial installations and setting changes."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Builds the Dockerfile with buildah, and runs the image as its own user."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Behaviour of the DruidIngestion CRD on a real API server."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

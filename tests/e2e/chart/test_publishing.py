@@ -1,7 +1,5 @@
 """Release publishing: the workflows pass actionlint, and the charts reference the image."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Helm install, upgrade and uninstall of the charts on a real API server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Fixtures for ingestions on a real Druid."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 

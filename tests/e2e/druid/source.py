@@ -1,7 +1,5 @@
 """Batch input source that blocks until the test releases it."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Mapping, Sequence

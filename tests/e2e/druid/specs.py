@@ -1,7 +1,5 @@
 """Ingestion specs small enough to run on a real Druid in a second or two."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

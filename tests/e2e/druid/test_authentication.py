@@ -1,7 +1,5 @@
 """Basic authentication and authorization through the hooks, on a real Druid."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

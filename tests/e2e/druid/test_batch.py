@@ -1,7 +1,5 @@
 """Native and Hadoop batches through the hooks, on a real Druid."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.druid import specs

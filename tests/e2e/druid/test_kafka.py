@@ -1,7 +1,5 @@
 """Kafka supervisors through the hooks, on a real Druid and a real broker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

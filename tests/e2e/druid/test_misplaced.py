@@ -1,7 +1,5 @@
 """A real Druid ignores each key that is reported as misplaced, and exports it where it belongs."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

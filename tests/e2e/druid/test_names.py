@@ -1,7 +1,5 @@
 """Datasource names that are also routes of Druid's API, need escaping, or are very long."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.ingestion.spec.document import MAX_DATASOURCE

@@ -1,7 +1,5 @@
 """Submissions during an Overlord outage, each of which results in exactly one task."""
 
-from __future__ import annotations
-
 import signal
 
 import pytest

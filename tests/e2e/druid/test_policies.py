@@ -1,7 +1,5 @@
 """Retention rules and compaction of a shared datasource, on both Druid releases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

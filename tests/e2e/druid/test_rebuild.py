@@ -1,7 +1,5 @@
 """A batch that has run before is held, on a real Druid."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.druid import specs

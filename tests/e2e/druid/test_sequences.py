@@ -1,7 +1,5 @@
 """Sequences of edits and faults on a real Druid cause no duplicate, lost or orphaned work."""
 
-from __future__ import annotations
-
 import secrets
 import signal
 from copy import deepcopy

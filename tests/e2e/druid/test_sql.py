@@ -1,7 +1,5 @@
 """SQL-based ingestion through the hooks, on a real Druid with basic authentication."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.druid import specs

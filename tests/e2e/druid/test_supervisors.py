@@ -1,7 +1,5 @@
 """Generic supervisors and both compaction modes through the hooks, on a real Druid."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

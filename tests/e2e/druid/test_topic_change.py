@@ -1,7 +1,5 @@
 """A changed topic or topic pattern, which Druid 33 accepts although it has the previous offsets."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

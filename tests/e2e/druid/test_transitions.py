@@ -1,7 +1,5 @@
 """Supervisors across restores, edits and drift, on a real Druid."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

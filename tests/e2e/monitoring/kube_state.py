@@ -1,7 +1,5 @@
 """Runs a real kube-state-metrics with the shipped values."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

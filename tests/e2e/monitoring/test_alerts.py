@@ -1,7 +1,5 @@
 """Evaluates the alert rules and parses the dashboard queries with promtool."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

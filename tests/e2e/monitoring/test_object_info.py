@@ -1,7 +1,5 @@
 """A real kube-state-metrics exports one series per object with the shipped configuration."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

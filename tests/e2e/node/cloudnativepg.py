@@ -3,8 +3,6 @@
 CNPG_BIN is its binary `manager`, and CNPG_MANIFEST the manifest of the same release.
 """
 
-from __future__ import annotations
-
 import json
 import platform
 import shutil

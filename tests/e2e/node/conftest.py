@@ -4,8 +4,6 @@ The hooks run on the node, from an image built from the Dockerfile. PostgreSQL a
 the host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 It uses Debian's containerd, runc and CNI plugins. Images are only imported, never pulled.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

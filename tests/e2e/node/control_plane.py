@@ -1,7 +1,5 @@
 """etcd, the API server, the controllers and the scheduler."""
 
-from __future__ import annotations
-
 import signal
 import ssl
 import urllib.request

@@ -4,8 +4,6 @@ Everything on the node is real, as are PostgreSQL and OpenBao with Kubernetes au
 Metacontroller and External Secrets, see `prerequisites`.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager

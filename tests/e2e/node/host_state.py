@@ -4,8 +4,6 @@ Before a node starts, the host's state is saved in its run directory. Any later 
 attributed to the node, so the next one can clean up after a node that was killed.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

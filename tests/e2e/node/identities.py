@@ -1,7 +1,5 @@
 """Credentials for the API server: certificates, tokens and kubeconfigs."""
 
-from __future__ import annotations
-
 import secrets
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The images of the node, built with buildah on the stand-in base images."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

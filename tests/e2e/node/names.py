@@ -3,8 +3,6 @@
 The program gets a mount namespace of its own, in which /etc/resolv.conf is that of a pod.
 """
 
-from __future__ import annotations
-
 from tests.e2e.node.paths import ADDRESS, RUN
 from tests.e2e.node.programs import find
 

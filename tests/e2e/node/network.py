@@ -5,8 +5,6 @@ DNS server and the loopback ports passed to `expose`. The firewall is needed bec
 the host may listen on all addresses, including that of the bridge.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 It listens on loopback and on its own bridge. It requires root, and only one can run at a time.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from pathlib import Path

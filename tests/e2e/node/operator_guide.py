@@ -3,8 +3,6 @@
 The commands run as written, except that the password is piped in instead of typed.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 They are fixed, so that the next node can clean up after one that was killed.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

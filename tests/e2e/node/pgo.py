@@ -4,8 +4,6 @@ PGO_BIN and PGO_CRDS are the operator's binary and one file with its CRDs. Metac
 METACONTROLLER_BIN and METACONTROLLER_CHART.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager

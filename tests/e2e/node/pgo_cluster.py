@@ -1,7 +1,5 @@
 """A PostgresCluster that the real PGO and Patroni run, and what its administrator does with it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 

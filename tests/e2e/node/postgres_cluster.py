@@ -1,7 +1,5 @@
 """A minimal PostgresCluster with one Pod, modelled on those of Crunchy's operator."""
 
-from __future__ import annotations
-
 import json
 
 from hooks.shared.manifests import Manifest

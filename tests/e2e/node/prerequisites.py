@@ -6,8 +6,6 @@ in where the chart comes from. Otherwise simulators run on the host, and an idle
 command's version and flags stands in for each chart.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Finds executables and runs them to completion."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Cleanup after a killed node; the shared fixture checks cleanup after a normal shutdown."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The documented Deployment on a real node: startup, hardening and connectivity."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """databaseInitSQL with real Jobs from the project's image, real RBAC and real pods/exec."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from contextlib import contextmanager

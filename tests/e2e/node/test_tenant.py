@@ -1,7 +1,5 @@
 """A Tenant reconciled by controller Pods, including restarts under load."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

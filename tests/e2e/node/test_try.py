@@ -1,7 +1,5 @@
 """docs/start/try.md, from an empty cluster to its removal. The tests run in this order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -9,8 +9,6 @@ The commands run as written, except those that need a download:
 The images of PostgreSQL and OpenBao are stand-ins with the real servers.
 """
 
-from __future__ import annotations
-
 import shlex
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The node has no provisioner, so tests create the volumes that a StorageClass would."""
 
-from __future__ import annotations
-
 from hooks.shared.manifests import Manifest
 from tests.e2e.node.paths import RUN
 

@@ -1,7 +1,5 @@
 """The kubelet, kube-proxy and cluster DNS."""
 
-from __future__ import annotations
-
 import json
 import signal
 from typing import Any

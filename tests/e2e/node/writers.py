@@ -1,7 +1,5 @@
 """Applications in Pods that keep inserting rows, each time with a new login from their Secret."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager

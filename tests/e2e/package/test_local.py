@@ -1,7 +1,5 @@
 """`--local` works from the installed wheel, in another directory, with an empty environment."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

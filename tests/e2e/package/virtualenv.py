@@ -1,7 +1,5 @@
 """Virtual environments to install the package into."""
 
-from __future__ import annotations
-
 import subprocess
 import sysconfig
 import venv

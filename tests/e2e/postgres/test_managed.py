@@ -1,7 +1,5 @@
 """Tenant lifecycle on each simulated managed provider, set up with the documented SQL."""
 
-from __future__ import annotations
-
 import psycopg
 import pytest
 

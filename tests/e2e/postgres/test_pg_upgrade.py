@@ -1,7 +1,5 @@
 """A real pg_upgrade from 15 to 17, where CREATEROLE no longer suffices to alter a role."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Applications that use up the connections of a server, and an address that accepts none."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, contextmanager, suppress
 

@@ -4,8 +4,6 @@ The hooks are called directly, so that a test can inject faults into their clien
 applied as Metacontroller would: the status is replaced, and children are created or updated.
 """
 
-from __future__ import annotations
-
 import json
 import time
 import uuid

@@ -1,7 +1,5 @@
 """The test environment for Tenants: manual changes, and the resulting server state."""
 
-from __future__ import annotations
-
 import base64
 import json
 import uuid

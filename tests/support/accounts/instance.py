@@ -4,8 +4,6 @@ Each environment has its own registry schema. Every response is checked for leak
 or password that the admin Secret has contained, and of the server's error messages.
 """
 
-from __future__ import annotations
-
 import base64
 import secrets
 import uuid

@@ -1,7 +1,5 @@
 """Problems of a PostgreSQLLogin, each with the remediation that its message advises."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from hooks_demo.servers.openbao import MOUNT

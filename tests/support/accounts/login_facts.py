@@ -1,7 +1,5 @@
 """Builders for the observed state of a PostgreSQLLogin."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Helpers for tests of a login's privileges."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

@@ -1,7 +1,5 @@
 """Dump a server, and restore it into a new one."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path

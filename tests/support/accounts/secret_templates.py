@@ -1,7 +1,5 @@
 """Documented and random input for custom Secrets."""
 
-from __future__ import annotations
-
 import json
 import random
 

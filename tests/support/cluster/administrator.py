@@ -1,7 +1,5 @@
 """Administrator shell with kubectl and bao, in a checkout of this repository."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ There is no node, so Pods are admitted and stay Pending. The audit log records e
 API server, without bodies.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ Without a node no Pod runs, so the commands of `kubectl exec` run locally.
 tests/e2e/node runs docs/start/install.md verbatim.
 """
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

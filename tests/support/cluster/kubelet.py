@@ -4,8 +4,6 @@ The real Deployment controller creates the Pods. One local process stands in for
 is restarted, with a short outage, when a new Pod has other variables.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -5,8 +5,6 @@ own ServiceAccount. Metacontroller and External Secrets are simulated, unless th
 configured.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager

@@ -1,7 +1,5 @@
 """Installs the kubectl plugin for an administrator, with a stand-in for `kubectl exec`."""
 
-from __future__ import annotations
-
 import shlex
 import signal
 import subprocess

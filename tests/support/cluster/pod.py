@@ -7,8 +7,6 @@ Limitations: one container besides the init containers; variables are plain valu
 no probes or resource limits.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Creates Tenants and lists their resources inside and outside the cluster."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from secrets import token_hex

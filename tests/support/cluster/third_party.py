@@ -4,8 +4,6 @@ Set METACONTROLLER_BIN with METACONTROLLER_CRDS, and EXTERNAL_SECRETS_BIN with
 EXTERNAL_SECRETS_CRDS: a binary and the CRD manifest of the same release.
 """
 
-from __future__ import annotations
-
 import base64
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The manifests that the documentation contains."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 PostgreSQL, OpenBao and the CLI are real; kubectl is a fake on the API simulator.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Sequence

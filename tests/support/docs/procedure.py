@@ -1,7 +1,5 @@
 """Follows the numbered steps of a procedure, in the order of its page."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The reasons that the source code can report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import ModuleType
 

@@ -1,7 +1,5 @@
 """A shell that runs documentation code blocks verbatim, with a fake kubectl."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

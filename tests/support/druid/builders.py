@@ -1,7 +1,5 @@
 """DruidIngestion manifests, and their parsed specs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hooks.ingestion.spec.model import Spec

@@ -4,8 +4,6 @@ The tests run on the simulator, and with --matrix on real servers. Each uses uni
 they can share a server.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Error responses of Druid."""
 
-from __future__ import annotations
-
 from tests.support.druid.recordings import recording
 
 

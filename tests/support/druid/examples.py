@@ -5,8 +5,6 @@ as indented text, obsolete fields such as `type: uniform`, a compaction `tuningC
 of the stream, and drop and broadcast rules.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

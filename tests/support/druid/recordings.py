@@ -4,8 +4,6 @@ They are complete responses of Druid 27, 33 and 37, some with basic authenticati
 headers are omitted, and very long texts are truncated.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

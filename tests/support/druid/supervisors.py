@@ -1,7 +1,5 @@
 """Helpers for tests of supervisors."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

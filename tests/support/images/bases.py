@@ -3,8 +3,6 @@
 They have the names of the real images, so the Dockerfile is built unchanged.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import subprocess

@@ -3,8 +3,6 @@
 For a user other than root, it needs user namespaces and a range in /etc/subuid and /etc/subgid.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Builders for PostgresClusters, Pods, Jobs and hook requests."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A fake database container, which runs commands locally against a real server."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

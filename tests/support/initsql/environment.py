@@ -1,7 +1,5 @@
 """Test environment for init SQL: a PostgresCluster with real servers, hooks, runner and Jobs."""
 
-from __future__ import annotations
-
 import json
 import threading
 from dataclasses import dataclass, field, replace

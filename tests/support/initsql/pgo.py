@@ -4,8 +4,6 @@ It reads a cluster, computes the status, and later writes the difference as a JS
 without a resourceVersion, so it can overwrite newer changes. Its CRD prunes undeclared fields.
 """
 
-from __future__ import annotations
-
 import copy
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Generate objects that a CRD accepts, with values at the boundaries of its schema."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import cache

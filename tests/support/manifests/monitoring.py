@@ -1,7 +1,5 @@
 """The dashboard and the alerting rules."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.manifests.files import COMPONENTS, load

@@ -1,7 +1,5 @@
 """Helpers for tests of the PostgreSQL client."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 import uuid

@@ -1,7 +1,5 @@
 """Observe the controller's connections on the client, where a close takes effect at once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

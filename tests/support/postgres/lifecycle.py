@@ -1,7 +1,5 @@
 """Tenant lifecycle steps with assertions, and the admin roles that run them."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from secrets import token_hex

@@ -1,7 +1,5 @@
 """Runs Debian's PgBouncer with TLS in front of a PostgreSQL server."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """A TCP relay in front of the server that can simulate a pooler or drop traffic."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import threading

@@ -1,7 +1,5 @@
 """One test environment per provider, with an Instance configured as documented."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 

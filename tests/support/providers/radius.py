@@ -4,8 +4,6 @@ Amazon authenticates members of `rds_iam` with PAM: the server requests a cleart
 accepts only tokens. PostgreSQL's `radius` method looks the same on the wire, and is in every build.
 """
 
-from __future__ import annotations
-
 import hashlib
 import socket
 import threading

@@ -4,8 +4,6 @@ Roles, owners, pg_hba.conf and the certificate are as a customer gets them. A pr
 PostgreSQL itself are not simulated.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

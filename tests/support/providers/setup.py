@@ -1,7 +1,5 @@
 """A simulated administrator who runs the commands in the managed servers documentation."""
 
-from __future__ import annotations
-
 import re
 import secrets
 import subprocess

@@ -1,7 +1,5 @@
 """Helpers that forge requests with the hook token."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from typing import Any

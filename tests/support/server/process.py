@@ -1,7 +1,5 @@
 """A server process, and a client for it."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import logging

@@ -1,7 +1,5 @@
 """The real server with a stub resource, run as a subprocess by the tests."""
 
-from __future__ import annotations
-
 from hooks.serving import server, telemetry
 from hooks.serving.app import Limits
 from hooks.serving.asgi import AsgiApp

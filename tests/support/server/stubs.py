@@ -1,7 +1,5 @@
 """A stub resource whose behaviour is selected by its parent's spec, and request helpers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

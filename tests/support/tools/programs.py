@@ -1,7 +1,5 @@
 """Locates test binaries in KUBEBUILDER_ASSETS or conda-forge."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

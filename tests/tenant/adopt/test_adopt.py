@@ -1,7 +1,5 @@
 """Adoption: an administrator approves each step whose ownership cannot be verified."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

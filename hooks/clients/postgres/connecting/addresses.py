@@ -4,8 +4,6 @@ Managed services point a name to another address at failover. libpq would use th
 accepts the connection, which may be a standby's.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from contextlib import closing, suppress

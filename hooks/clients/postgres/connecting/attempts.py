@@ -4,8 +4,6 @@ Metacontroller has five workers per kind. Without a limit, the Tenants of one hu
 them all until their connections time out, and the Tenants of other servers wait as long.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Hashable, Iterator

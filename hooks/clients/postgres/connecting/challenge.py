@@ -4,8 +4,6 @@ Only a superuser can read pg_authid, and libpq does not expose the server's chal
 is involved: the connection is closed before the client's proof is due.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 import secrets

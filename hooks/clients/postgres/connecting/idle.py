@@ -6,8 +6,6 @@ connections from applications. Only sessions to `endpoint.database` are pooled, 
 statement was interrupted is closed.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 import weakref

@@ -1,7 +1,5 @@
 """A connection that one request can use several times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 

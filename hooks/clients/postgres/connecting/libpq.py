@@ -9,8 +9,6 @@ PG* variables and files in the home directory are ignored, except PGSERVICE: lib
 and fails if the service does not exist.
 """
 
-from __future__ import annotations
-
 import ctypes
 import re
 import select

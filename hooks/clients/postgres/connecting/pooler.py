@@ -3,8 +3,6 @@
 Poolers reject startup options and share server sessions, so this sets nothing and only reads.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from pathlib import Path
 

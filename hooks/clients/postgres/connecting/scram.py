@@ -6,8 +6,6 @@ for minutes. So the keys are computed here, and any other verifier fails authent
 Unlike libpq's, this derivation does not normalize Unicode, so passwords must be printable ASCII.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac

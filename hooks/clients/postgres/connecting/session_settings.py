@@ -4,8 +4,6 @@ An owner can attach settings to its role and its database. Startup options take 
 both, so every setting that could end a session or change a statement's meaning is sent as one.
 """
 
-from __future__ import annotations
-
 import re
 
 SEARCH_PATH = b"pg_catalog,pg_temp"

@@ -1,7 +1,5 @@
 """Read who uses an existing database, and take it over in one transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Install extensions, and name the next step if that fails."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import psycopg

@@ -10,8 +10,6 @@ have such a session, or the admin role before the owner can log in.
 A fixed ordinary path is no alternative: it would overwrite what an earlier script has stored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from psycopg import sql

@@ -1,7 +1,5 @@
 """List all databases of a server, whether or not they are managed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass

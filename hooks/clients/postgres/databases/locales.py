@@ -1,7 +1,5 @@
 """The encoding and locale options of CREATE DATABASE."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 

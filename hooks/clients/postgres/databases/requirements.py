@@ -1,7 +1,5 @@
 """Order extensions by what they require. Nothing is run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.clients.postgres.values import Available

@@ -4,8 +4,6 @@ ReadOnly and ReadWrite are lists with one entry, which covers every schema. Only
 list functions and columns.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

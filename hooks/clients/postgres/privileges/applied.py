@@ -1,7 +1,5 @@
 """The registry's record of the spec that was applied to a login."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from typing import Any

@@ -9,8 +9,6 @@ Few databases have tables or views that need more than a privilege on themselves
 revocation.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What prevents DROP ROLE of a login after the database owner has revoked its grants."""
 
-from __future__ import annotations
-
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM
 from hooks.clients.postgres.privileges import catalog

@@ -1,7 +1,5 @@
 """The privileges that the catalog shows, beside those that the login should have."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple

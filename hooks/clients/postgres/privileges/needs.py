@@ -5,7 +5,6 @@ routines up to the relations that call them. They meet at the relations that eit
 """
 
 # ruff: noqa: S608  the statements are composed of constants
-from __future__ import annotations
 
 import json
 from collections.abc import Mapping

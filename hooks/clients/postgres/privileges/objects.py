@@ -14,7 +14,6 @@ of the SELECTs below, so each of them has these columns in this order:
 """
 
 # ruff: noqa: S608  the statements are composed of constants
-from __future__ import annotations
 
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Follow a round of revokes, whose result is needed even if it fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 

@@ -8,7 +8,6 @@ relations. So tables that use no such routine cost nothing. The fragments refer 
 """
 
 # ruff: noqa: S608  the statements are composed of constants
-from __future__ import annotations
 
 from hooks.clients.postgres.privileges.access import READ_WRITE
 

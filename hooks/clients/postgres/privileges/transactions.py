@@ -8,8 +8,6 @@ A transaction is identified by its virtual ID. A pid would also match the sessio
 pg_stat_activity hides xact_start from other roles.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection

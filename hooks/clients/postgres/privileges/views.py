@@ -12,8 +12,6 @@ No USAGE on their schemas is needed, because a view refers to them by OID. The c
 what a function uses unless it has an SQL-standard body (BEGIN ATOMIC or RETURN).
 """
 
-from __future__ import annotations
-
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.privileges.model import FIRST_USER_OID
 

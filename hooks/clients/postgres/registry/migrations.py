@@ -16,8 +16,6 @@ tables and columns, with defaults that are correct for the rows that older relea
 The statements are templates: `{schema}` is the registry's schema, and `{{}}` a literal `{}`.
 """
 
-from __future__ import annotations
-
 VERSION_1 = """
     CREATE TABLE {schema}.meta (
         singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),

@@ -1,7 +1,5 @@
 """The ownership registry as a whole: its version, creation and migration."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import psycopg

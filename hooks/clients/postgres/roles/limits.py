@@ -1,7 +1,5 @@
 """Read and set the connection limits of registered roles, and find who uses the connections."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Role memberships that a registered role must not have, and those that older releases created."""
 
-from __future__ import annotations
-
 from psycopg import sql
 
 from hooks.clients.postgres.errors import translating

@@ -3,8 +3,6 @@
 Only shared catalogs are read, so a connection to any database will do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Terminate the sessions of a role, and those that keep it from being altered or dropped."""
 
-from __future__ import annotations
-
 from hooks.clients.postgres.errors import SYSTEM
 from hooks.clients.postgres.registry.table import Table
 from hooks.core.errors import Blocked

@@ -1,7 +1,5 @@
 """Read and change the settings that a role has in its database."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Endpoints with an unspecified hostaddr: DNS resolution and certificate verification."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Server certificate inspection and TLS errors."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from dataclasses import replace

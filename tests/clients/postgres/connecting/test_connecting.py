@@ -1,7 +1,5 @@
 """PostgreSQL logins and sessions, and the error for each kind of rejection."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import psycopg

@@ -1,7 +1,5 @@
 """PostgreSQL operations end by the request deadline, whatever the server does."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from dataclasses import replace
 

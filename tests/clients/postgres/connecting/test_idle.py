@@ -1,7 +1,5 @@
 """Reuse of idle admin sessions between requests: isolation and recovery."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The controller detects a pooler, which would share its session locks and settings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Settings that an owner attaches to its role or database do not reach the controller."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.core.deadline import Deadline

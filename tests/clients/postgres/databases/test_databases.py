@@ -1,7 +1,5 @@
 """Databases and extensions: creation, revoking PUBLIC access, and dropping by OID."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress

@@ -1,7 +1,5 @@
 """The registry of each release migrates to the current schema and stays backward compatible."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

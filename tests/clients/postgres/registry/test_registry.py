@@ -1,7 +1,5 @@
 """The ownership registry: its tables, and rows that are only changed from an expected state."""
 
-from __future__ import annotations
-
 import secrets
 import uuid
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Login roles: created once, altered by name, dropped by OID."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@ Each POM gets a directory in the user's cache. The directory is complete if it c
 copy of the POM.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

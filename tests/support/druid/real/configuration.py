@@ -3,8 +3,6 @@
 Delays that suit a large cluster are shortened.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

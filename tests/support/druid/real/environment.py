@@ -1,7 +1,5 @@
 """The ingestion test environment with a real Druid in place of the simulator."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Real Druid servers, for tests that run with --matrix."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

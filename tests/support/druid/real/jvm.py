@@ -1,7 +1,5 @@
 """Runs Java programs as child processes, each with a small heap and its own log file."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A real Kafka broker without ZooKeeper (KRaft) on loopback."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Iterable, Mapping

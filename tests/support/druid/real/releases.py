@@ -4,8 +4,6 @@ Maven Central has no release with all extensions, so there are two: one for stre
 SQL-based ingestion and basic authentication.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

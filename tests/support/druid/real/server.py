@@ -1,7 +1,5 @@
 """A temporary Druid cluster on loopback: ZooKeeper and one process per service."""
 
-from __future__ import annotations
-
 import base64
 import secrets
 import signal

@@ -1,7 +1,5 @@
 """Creates Druid basic authentication users and grants their permissions."""
 
-from __future__ import annotations
-
 import secrets
 
 from hooks.clients.druid.values import BasicAuth
