@@ -20,6 +20,11 @@ CUTOFF = datetime(2026, 12, 1, tzinfo=timezone.utc)
 """Packages published after this date are ignored, so that every machine gets the same versions."""
 RESPONSE_SECONDS = 15
 DOWNLOAD_SECONDS = 600
+_SYSTEM_CAS = (
+    Path("/etc/ssl/certs/ca-certificates.crt"),  # Debian, Ubuntu and Arch
+    Path("/etc/pki/tls/cert.pem"),  # Fedora and RHEL
+    Path("/etc/ssl/ca-bundle.pem"),  # SUSE
+)
 
 
 async def _await_channel() -> None:
@@ -30,6 +35,15 @@ async def _await_channel() -> None:
     small_file = f"{Channel('conda-forge').base_url}notices.json"
     with suppress(Exception):  # any response will do, and the download reports other errors
         await download_bytes(Client(), small_file)
+
+
+def _use_system_cas(prefix: Path) -> None:
+    """Replace conda-forge's CAs, which lack that of a company's package mirror or proxy."""
+    packaged = prefix / "ssl" / "cert.pem"
+    system = next(filter(Path.is_file, _SYSTEM_CAS), None)
+    if system and packaged.exists():
+        packaged.unlink()
+        packaged.symlink_to(system)
 
 
 async def _install(package: str, prefix: Path) -> None:
@@ -44,6 +58,7 @@ async def _install(package: str, prefix: Path) -> None:
         exclude_newer=CUTOFF,
     )
     await install(records, unfinished, alternative_target_prefix=prefix)
+    _use_system_cas(unfinished)
     unfinished.rename(prefix)
 
 

@@ -1,6 +1,7 @@
 """The first command on a machine whose only Python is older than the supported ones."""
 
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -17,6 +18,7 @@ from hooks_demo.servers import programs
 programs.cache_directory = lambda: pathlib.Path("cache").absolute()
 virtualenv.main(pathlib.Path(".venv"))
 """
+CAS = "import ssl; print(ssl.get_default_verify_paths().openssl_cafile)"
 
 
 @pytest.fixture
@@ -42,11 +44,13 @@ def test_demo_passes(checkout):
 
 
 @pytest.mark.parametrize("python_version", ["3.10"])
-def test_python_is_downloaded_into_an_empty_cache(checkout):
+def test_python_is_downloaded_into_an_empty_cache_and_trusts_the_system_cas(checkout):
     """The test above uses the shared cache, which usually has that Python already."""
     output = run("python3", "-c", DOWNLOAD, cwd=checkout)
     python = checkout / ".venv/bin/python"
     assert python.resolve().is_relative_to(checkout / "cache"), output
+    cas = run(python, "-c", CAS, cwd=checkout).strip()
+    assert Path(cas).resolve().is_relative_to("/etc")
 
 
 @pytest.mark.parametrize("python_version", ["3.9"])
