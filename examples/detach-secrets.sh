@@ -15,7 +15,14 @@ if echo "$server" | grep -Eq '://[^/ ]+/+[^/ ]' && [ "${minor:-0}" -lt 34 ]; the
   echo 'Use kubectl 1.34 or later, or a context whose server has no path.' >&2
   exit 1
 fi
-kubectl delete externalsecrets -A -l app.kubernetes.io/managed-by=database-hooks --cascade=orphan
+managed=app.kubernetes.io/managed-by=database-hooks
+# kubectl's own wait can last forever if Metacontroller recreates an ExternalSecret.
+kubectl delete externalsecrets -A -l "$managed" --cascade=orphan --wait=false
+while true; do
+  deleting=$(kubectl get externalsecrets -A -l "$managed" -o jsonpath='{.items[*].metadata.deletionTimestamp}')
+  [ -n "$deleting" ] || break
+  sleep 1
+done
 for kind in postgresqllogins postgresqltenants; do
   objects=$(kubectl get "$kind" -A -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name}{"\n"}{end}')
   echo "$objects" | while read -r namespace name; do

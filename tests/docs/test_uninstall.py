@@ -30,3 +30,23 @@ def test_failure_to_list_the_objects_fails_the_script(tmp_path, name):
 
     with pytest.raises(AssertionError, match="PermissionError"):
         Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/{name}")
+
+
+def test_script_waits_for_the_deleted_external_secrets_and_not_for_recreated_ones(tmp_path):
+    """If one is recreated just before kubectl's watch starts, kubectl waits for the new one."""
+    deletion_timestamps = ["2027-01-08T00:00:00Z", ""]
+    listed = []
+
+    def kubectl(args, _stdin):
+        match args:
+            case ["delete", "externalsecrets", *options] if "--wait=false" not in options:
+                raise TimeoutError
+            case ["get", "externalsecrets", *_]:
+                return deletion_timestamps.pop(0)
+            case ["get", kind, *_]:
+                listed.append(kind)
+        return ""
+
+    Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
+    assert deletion_timestamps == []
+    assert listed == ["postgresqllogins", "postgresqltenants"]
