@@ -32,6 +32,17 @@ def test_failure_to_list_the_objects_fails_the_script(tmp_path, name):
         Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/{name}")
 
 
+@pytest.mark.parametrize("kind", ["externalsecrets", "postgresqllogins", "postgresqltenants"])
+def test_failure_to_list_one_kind_stops_the_detaching(tmp_path, kind):
+    def kubectl(args, _stdin):
+        if args[:2] == ["get", kind]:
+            raise PermissionError
+        return ""
+
+    with pytest.raises(AssertionError, match=f"get {kind} .*PermissionError"):
+        Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
+
+
 def test_script_waits_for_the_deleted_external_secrets_and_not_for_recreated_ones(tmp_path):
     """If one is recreated just before kubectl's watch starts, kubectl waits for the new one."""
     deletion_timestamps = ["2027-01-08T00:00:00Z", ""]
