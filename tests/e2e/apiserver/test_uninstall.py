@@ -103,7 +103,8 @@ def test_finalizer_removal_completes_out_of_order_uninstall(cleared: Installatio
     with run_installation(cleared) as operation:
         with_an_instance(operation)
         found = create_ready_tenant(operation, deletionPolicy="Delete")
-        admin.kubectl("delete", "-k", OVERLAY)
+    admin.run_shell(commands("Upgrade Metacontroller")[-1])  # it has been removed first
+    admin.kubectl("delete", "-k", OVERLAY)
     name = manifests.name(found)
     admin.kubectl("delete", "pgtenant", name, "-n", "team-a", "--wait=false")
     admin.kubectl("delete", "pginstance", "shared", "--wait=false")

@@ -1,9 +1,11 @@
 """Uninstalling as the manual describes keeps every database, login and Secret working.
 
+No advice lets a deleted login keep its access.
 Metacontroller and External Secrets are simulated, unless their binaries are configured.
 """
 
 import base64
+import json
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -35,6 +37,7 @@ from tests.support.tools.programs import path_from_env
 
 KEEP = "Keep everything working"
 RESTORE = "Restore the controllers"
+NO_CLEANUP = "Objects were deleted without a cleanup"
 REGISTRY = "Remove the registry and the admin role"
 OWNER = "shared-orders-postgresql"
 READER = "reader-login"
@@ -248,6 +251,64 @@ def test_revoked_password_fails_the_check_until_the_controllers_are_restored(
     assert_applications_work(cluster)
     with pytest.raises(psycopg.OperationalError, match="password authentication failed"):
         cluster.connect(revoked)
+
+
+def is_refused(cluster, credentials):
+    try:
+        cluster.connect(credentials).close()
+    except psycopg.OperationalError as error:
+        return "password authentication failed" in str(error) or "not permitted" in str(error)
+    return False
+
+
+@pytest.mark.skipif(
+    path_from_env("METACONTROLLER_BIN") is None, reason="the simulator always sends the token"
+)
+@pytest.mark.parametrize("tool", ["Helm"])
+def test_advice_for_a_missing_token_completes_a_waiting_deletion(cluster):
+    create_accounts(cluster)
+    admin, password = cluster.admin, cluster.credentials(READER)
+    pruned = {"webhook": {"authorization": None}}
+    patch = {"spec": {"hooks": dict.fromkeys(("sync", "finalize", "customize"), pruned)}}
+    controller = "compositecontroller", f"postgresqllogins.{GROUP}"
+    admin.kubectl("patch", *controller, "--type=merge", "-p", json.dumps(patch))
+    cluster.metacontroller.start()  # so that no worker still has the token
+    admin.kubectl("delete", "pglogin/reader", "-n", "team-a", "--wait=false")
+    until(lambda: "status code: 401" in admin.kubectl("get", "events", "-n", "team-a"))
+    cluster.connect(password).close()
+
+    failure = checking.check(admin).checks["HookRequests"]
+    admin.run_shell(*checking.advised_commands(failure["fix"]))
+    admin.kubectl("wait", "pglogin/reader", "-n", "team-a", "--for=delete", "--timeout=120s")
+
+    assert is_refused(cluster, password)
+
+
+@pytest.mark.parametrize("tool", ["Helm"])
+def test_login_that_is_deleted_while_the_controllers_are_missing_loses_its_access(cluster, tool):
+    """Its deletion waits before Metacontroller 4.17.6. Since then, the manual has a procedure."""
+    create_accounts(cluster)
+    admin, password = cluster.admin, cluster.credentials(READER)
+    admin.kubectl("delete", "compositecontroller", "--all")
+    cluster.metacontroller.stop()
+    admin.kubectl("delete", *ACCOUNTS, "--wait=false")
+    is_waiting = bool(admin.get("pglogin", "-n", "team-a")["items"])
+    cluster.connect(password).close()
+
+    admin.run_shell(*installation_commands(tool))
+    redirect_controllers(cluster.installation)
+    cluster.metacontroller.start()
+    until(lambda: admin.get("pgtenant,pglogin", "-n", "team-a")["items"] == [], seconds=120)
+    listed = admin.run_shell(*commands(NO_CLEANUP))
+    if not is_waiting:
+        admin.kubectl("hooks", "sync", "pginstance/shared")
+        warning = manifests.condition(admin.get("pginstance/shared"), "Warning")["message"]
+        statement = listed.partition("TO DISABLE IT\n")[2].splitlines()[0].split(None, 2)[2]
+        assert statement in warning
+        cluster.run_sql(statement)
+
+    assert ("team-a/orders" not in listed) == is_waiting
+    assert is_refused(cluster, password)
 
 
 def test_queries_find_a_controller_without_tenants_and_a_second_registry(cluster):

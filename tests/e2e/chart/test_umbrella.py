@@ -10,8 +10,11 @@ from hooks import __version__
 from tests.e2e.chart.checking import await_pods, check, supply_platform
 from tests.e2e.chart.operating import own_servers
 from tests.e2e.chart.rendering import objects
-from tests.support.cluster import kubelet, pod
+from tests.support.cluster import kubelet, pod, third_party
 from tests.support.cluster.installation import NAMESPACE
+from tests.support.docs.procedure import steps
+from tests.support.server.process import until
+from tests.support.tools.programs import path_from_env
 
 CHARTS = ("database-hooks-crds", "database-hooks")
 OWN = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "platform"}}
@@ -87,3 +90,22 @@ def test_advice_restores_a_part_and_keeps_the_other_resources(admin):
     admin.run_shell(command.replace("CHART", f"./{chart}").replace("VERSION", version))
     assert admin.get("configmap/platform", "-n", NAMESPACE) == before
     assert check(admin).checks["Parts"]["state"] == "passed"
+
+
+def test_uninstall_leaves_no_controller_although_metacontroller_goes_with_it(admin, installation):
+    """This comes last, because it removes the installation."""
+
+    def have_started():
+        events = admin.get("events", "--all-namespaces", "--field-selector=reason=Started")
+        return len(events["items"]) >= len(admin.get("compositecontrollers")["items"])
+
+    (step,) = (each for each in steps("Remove the controller") if "released them" in each.text)
+    with third_party.metacontroller(installation, installation.directory):
+        if path_from_env("METACONTROLLER_BIN"):
+            until(have_started)
+        admin.run_shell(*step.commands)
+    off = ",".join(f"{name}.enabled=false" for name in CHARTS)
+    admin.run_shell(f"helm upgrade platform ./umbrella --namespace {NAMESPACE} --set {off}")
+
+    assert admin.get("compositecontrollers")["items"] == []
+    assert admin.get("configmap/platform", "-n", NAMESPACE)["kind"] == "ConfigMap"
