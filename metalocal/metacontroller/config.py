@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 from hooks.shared import manifests
 from metalocal.cluster.admission import canonical, unknown_fields
 from metalocal.cluster.kinds import ApiError
+from metalocal.metacontroller import releases
 from metalocal.metacontroller.labels import BadSelector, satisfies
 from metalocal.metacontroller.schemas import CONTROLLERS
 
@@ -178,7 +179,8 @@ def _checked_spec(manifest: Manifest) -> Manifest:
     schema = CONTROLLERS[manifest["kind"]]
     stored = canonical(manifest)
     schema.prepare(stored)
-    unknown = [f"{path}: unknown field" for path in unknown_fields(schema, manifest)]
+    paths = unknown_fields(schema, manifest)
+    unknown = [f"{path}: unknown field{releases.hint(path)}" for path in paths]
     problems = unknown + [str(problem) for problem in schema.problems(stored)]
     if problems:
         raise BadController(", ".join(problems))

@@ -9,6 +9,7 @@ import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from metalocal.metacontroller import releases
 from metalocal.metacontroller.state import RunnerCrashed, SyncError
 
 if TYPE_CHECKING:
@@ -142,7 +143,8 @@ def _decoded(name: str, body: bytes, known: frozenset[str] | None) -> Manifest:
 def _reject_unknown(name: str, document: Manifest, known: frozenset[str]) -> None:
     unknown = sorted(document.keys() - known)
     if unknown:
-        texts = ", ".join(f'unknown field "{key}"' for key in unknown)
+        hints = {key: "" if name == "customize" else releases.hint(key) for key in unknown}
+        texts = ", ".join(f'unknown field "{key}"{hint}' for key, hint in hints.items())
         raise SyncError(f"{name} hook failed: strict validation failed: {texts}")
 
 

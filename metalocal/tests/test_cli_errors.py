@@ -91,6 +91,12 @@ def hooks() -> Iterator[HookServer]:
             id="a typo in a list",
         ),
         pytest.param(
+            "updateStrategy",
+            "ignoreStatusChanges: true\n      updateStrategy",
+            "ignoreStatusChanges: unknown field (added in Metacontroller 4.19.0;",
+            id="a field of a newer release",
+        ),
+        pytest.param(
             "webhook: {",
             "webhook: {timout: 30s, ",
             "CompositeController greetings: spec.hooks.sync.webhook.timout: unknown field",
