@@ -10,7 +10,7 @@ spec:
   destination: {server: https://kubernetes.default.svc, namespace: metacontroller}
   source:
     repoURL: https://github.com/metacontroller/metacontroller
-    targetRevision: v4.17.2
+    targetRevision: v4.22.8
     path: deploy/helm/metacontroller
     helm:
       valuesObject:
@@ -31,7 +31,7 @@ spec:
   source:
     repoURL: https://charts.external-secrets.io
     chart: external-secrets
-    targetRevision: 2.9.0
+    targetRevision: 3.0.0
     helm:
       valuesObject:
         vault: {enableTokenCache: true}

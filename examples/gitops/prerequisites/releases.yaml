@@ -4,7 +4,7 @@ kind: GitRepository
 metadata: {name: metacontroller, namespace: flux-system}
 spec:
   url: https://github.com/metacontroller/metacontroller
-  ref: {tag: v4.17.2}
+  ref: {tag: v4.22.8}
   interval: 24h
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
@@ -39,7 +39,7 @@ spec:
   chart:
     spec:
       chart: external-secrets
-      version: 2.9.0
+      version: 3.0.0
       sourceRef: {kind: HelmRepository, name: external-secrets}
   interval: 1h
   install: {createNamespace: true}

@@ -15,8 +15,9 @@ from tests.support.accounts.secret_templates import (
     random_texts,
 )
 from tests.support.cluster.installation import NAMESPACE
-from tests.support.cluster.tenants import create_ready_tenant
+from tests.support.cluster.tenants import create_ready_tenant, tenant
 from tests.support.cluster.third_party import BASE_PATH
+from tests.support.docs.pages import commands
 from tests.support.server.process import until
 
 PASSWORD = "".join(map(chr, range(ord(" "), ord("~") + 1))) + "{{ .username }}$(host)"
@@ -71,6 +72,27 @@ def test_entries_are_escaped_never_evaluated_and_removed(shared):
     found = shared.get("secret", target, "team-a")
     assert "app.kubernetes.io/part-of" not in found["metadata"]["labels"]
     assert not texts.keys() & manifests.annotations(found).keys()
+
+
+def test_documented_commands_remove_what_external_secrets_keeps(shared):
+    """The ExternalSecret's name is long enough for the fault of the releases before 3.0.0."""
+    admin = shared.administrator
+    wanted = tenant()
+    wanted["metadata"] |= {"name": "inventory2", "annotations": documented_annotations()}
+    admin.apply(wanted)
+    shared.await_ready("pgtenant", "inventory2", "team-a")
+    before = shared.get("secret", "shared-inventory2-postgresql", "team-a")
+    removals = (f"{PREFIX}secret-labels-", f"{PREFIX}secret-annotations-")
+    admin.kubectl("annotate", "pgtenant", "inventory2", "-n", "team-a", *removals)
+
+    (block,) = commands("Remove a label or an annotation")
+    shared.follow(block.replace("orders", "inventory2"))
+    admin.kubectl("hooks", "sync", "pgtenant/inventory2", "-n", "team-a")
+    after = shared.get("secret", "shared-inventory2-postgresql", "team-a")
+
+    assert "reloader.stakater.com/match" in manifests.annotations(before)
+    assert "reloader.stakater.com/match" not in manifests.annotations(after)
+    assert "app.kubernetes.io/part-of" not in after["metadata"]["labels"]
 
 
 def test_documented_files_parse_with_the_ca_and_any_password(shared):
