@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Self
+from typing import Self, override
 from urllib.parse import parse_qsl, urlsplit
 
 _POLL_SECONDS = 0.02
@@ -185,6 +185,7 @@ class _Server(ThreadingHTTPServer):
         self._connections: set[socket.socket] = set()
         super().__init__(address, _Handler)
 
+    @override
     def finish_request(self, request: _Raw, client_address: object) -> None:
         """Do the TLS handshake in the connection's thread, so a stalled client blocks no other."""
         if not isinstance(request, socket.socket):
@@ -207,6 +208,7 @@ class _Server(ThreadingHTTPServer):
             raise
         return connection
 
+    @override
     def handle_error(self, request: _Raw, client_address: object) -> None:
         """Ignore client disconnects, but still print other errors."""
         if not isinstance(sys.exception(), OSError):
@@ -250,6 +252,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _serve  # noqa: N815 - http.server's names
 
+    @override
     def log_message(self, *_: object) -> None:
         """Log nothing: requests may carry passwords."""
 

@@ -15,7 +15,7 @@ import ssl
 import threading
 import time
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 import requests
 import urllib3
@@ -55,13 +55,16 @@ class BoundedAdapter(HTTPAdapter):
         _current_call.end_headers()
         return response
 
-    def get_connection_with_tls_context(self, *_: Any, **__: Any) -> urllib3.HTTPConnectionPool:  # noqa: ANN401  unused
+    @override
+    def get_connection_with_tls_context(self, *_: Any, **__: Any) -> urllib3.HTTPConnectionPool:
         """Return the server's pool, instead of one that requests configures for each call."""
         return self._pool
 
-    def cert_verify(self, *_: Any, **__: Any) -> None:  # noqa: ANN401  unused
+    @override
+    def cert_verify(self, *_: Any, **__: Any) -> None:
         """Leave verification to the TLS context, to which requests would add certifi's CAs."""
 
+    @override
     def build_response(
         self, req: requests.PreparedRequest, resp: urllib3.BaseHTTPResponse
     ) -> requests.Response:
@@ -119,6 +122,7 @@ class _Socket(socket.socket):
 
     __slots__ = ()
 
+    @override
     def recv_into(self, buffer: WriteableBuffer, nbytes: int | None = None, flags: int = 0) -> int:
         """Receive data, and count it against the header limit."""
         self.settimeout(_current_call.seconds_left())
@@ -126,11 +130,13 @@ class _Socket(socket.socket):
         _current_call.count_received(size)
         return size
 
+    @override
     def send(self, data: ReadableBuffer, flags: int = 0) -> int:
         """Send some data; SSLSocket.sendall calls this repeatedly."""
         self.settimeout(_current_call.seconds_left())
         return super().send(data, flags)
 
+    @override
     def sendall(self, data: ReadableBuffer, flags: int = 0) -> None:
         """Send all data."""
         self.settimeout(_current_call.seconds_left())
@@ -140,7 +146,8 @@ class _Socket(socket.socket):
 class _TlsSocket(_Socket, ssl.SSLSocket):
     """`_Socket` comes first, so its methods set the timeout and then call those of SSLSocket."""
 
-    def do_handshake(self, block: bool = False) -> None:  # noqa: FBT001, FBT002  inherited signature
+    @override
+    def do_handshake(self, block: bool = False) -> None:
         """Perform the TLS handshake."""
         self.settimeout(_current_call.seconds_left())
         super().do_handshake(block)
@@ -149,6 +156,7 @@ class _TlsSocket(_Socket, ssl.SSLSocket):
 class _HttpConnection(HTTPConnection):
     """A connection that uses a `_Socket`."""
 
+    @override
     def _new_conn(self) -> socket.socket:
         """Connect to the first reachable address; each gets a share of the remaining time."""
         try:

@@ -2,7 +2,7 @@
 
 import ssl
 from collections.abc import Callable
-from typing import Any
+from typing import Any, override
 
 from urllib3.connection import HTTPSConnection
 
@@ -33,6 +33,7 @@ class TlsConnection(HTTPSConnection):
         super().__init__(**options)
         self._trust = trust
 
+    @override
     def connect(self) -> None:
         """Create the context, connect, and perform the TLS handshake."""
         self.ssl_context = self._trust()

@@ -10,7 +10,7 @@ import io
 import sys
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, override
 
 import flask
 from werkzeug.wrappers import Response
@@ -103,10 +103,12 @@ class AsgiApp:
 class _RejectedBody(io.RawIOBase):
     """The body of a large request that exceeds the limits; reading it raises Overloaded."""
 
+    @override
     def readable(self) -> bool:
         """Return True, so that Flask tries to read it."""
         return True
 
+    @override
     def readinto(self, _buffer: object) -> int:
         """Raise Overloaded, so that the client retries."""
         raise Overloaded("too many large requests in flight", retry_after=2)

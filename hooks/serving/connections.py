@@ -12,7 +12,7 @@ import asyncio
 import ssl
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any, cast, override
 
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
@@ -96,6 +96,7 @@ class HttpConnection(asyncio.Protocol):
         self.is_awaiting_response = False
         self.idle_since = self._loop.time()
 
+    @override
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Start the timeout, and the handshake if TLS is enabled."""
         self._transport = cast("asyncio.Transport", transport)
@@ -127,6 +128,7 @@ class HttpConnection(asyncio.Protocol):
         if self._early_data:
             self.data_received(self._early_data)
 
+    @override
     def data_received(self, data: bytes) -> None:
         """Pass data on to uvicorn; buffer any that arrives before the handshake task resumes."""
         if self._handshake is not None:
@@ -147,11 +149,13 @@ class HttpConnection(asyncio.Protocol):
         self.idle_since = self._loop.time()
         self._stop_timer()
 
+    @override
     def pause_writing(self) -> None:
         """Start the timeout, because the client is not reading the response."""
         self._start_timer()
         self._http.pause_writing()
 
+    @override
     def resume_writing(self) -> None:
         """Stop the timeout, because the client is reading again."""
         self._stop_timer()
@@ -161,6 +165,7 @@ class HttpConnection(asyncio.Protocol):
         """Abort the connection."""
         self._transport.abort()
 
+    @override
     def connection_lost(self, exc: Exception | None) -> None:
         """Cancel the timer, which would otherwise keep the connection's buffers in memory."""
         self._lost = True

@@ -5,7 +5,7 @@ import logging
 import socket
 import ssl
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 import structlog
 from gunicorn.app.base import BaseApplication
@@ -76,6 +76,7 @@ class _Gunicorn(BaseApplication):
         self._address, self._app = address, app
         super().__init__()
 
+    @override
     def load_config(self) -> None:
         """Set the options that differ from gunicorn's defaults."""
         shared_memory = Path("/dev/shm")  # noqa: S108  for the heartbeat file, which is unlinked
@@ -93,7 +94,8 @@ class _Gunicorn(BaseApplication):
         for name, value in options.items():
             self.cfg.set(name, value)
 
-    def load(self) -> Any:  # noqa: ANN401  gunicorn accepts both WSGI and ASGI applications
+    @override
+    def load(self) -> Any:
         """Return the application."""
         # The objects that exist now are permanent. Scanning them in every garbage collection would
         # account for most of the time that parsing a large request takes.
@@ -112,7 +114,8 @@ class _Worker(UvicornWorker):
 class _Logger(Logger):
     """Sends gunicorn's log records to the root logger."""
 
-    def setup(self, cfg: Any) -> None:  # noqa: ANN401  gunicorn's configuration
+    @override
+    def setup(self, cfg: Any) -> None:
         """Remove gunicorn's default handlers."""
         super().setup(cfg)
         self.error_log.handlers.clear()

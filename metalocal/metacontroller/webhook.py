@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 import requests
 from requests.adapters import HTTPAdapter
@@ -123,7 +123,8 @@ class _HostnameAdapter(HTTPAdapter):
         self._name = name
         super().__init__()
 
-    def init_poolmanager(self, *args: Any, **options: Any) -> None:  # noqa: ANN401  urllib3's arguments
+    @override
+    def init_poolmanager(self, *args: Any, **options: Any) -> None:
         options |= {"assert_hostname": self._name, "server_hostname": self._name}
         super().init_poolmanager(*args, **options)
 

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
-from typing import IO, TYPE_CHECKING
+from typing import IO, TYPE_CHECKING, override
 
 from hooks.plugin.kubectl import Usage
 
@@ -58,9 +58,11 @@ class _Rewound(io.RawIOBase):
         self._start = io.BytesIO(start)
         self._rest = rest
 
+    @override
     def readable(self) -> bool:
         return True
 
+    @override
     def readinto(self, buffer: WriteableBuffer) -> int:
         view = memoryview(buffer)[: 2**16]
         chunk = self._start.read(len(view)) or self._rest.read(len(view))
