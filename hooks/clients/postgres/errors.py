@@ -29,7 +29,7 @@ from hooks.core.errors import (
     Unavailable,
 )
 from hooks.core.messages import sentences
-from hooks.core.text import quote
+from hooks.core.text import quote, statement
 
 SYSTEM = "PostgreSQL"
 
@@ -96,11 +96,11 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "40001": Meaning(Blocked, "it collided with another transaction"),
     "40P01": Meaning(Blocked, "it collided with another transaction"),
     "42501": Meaning(Denied, "permission denied", _SEE_LOG),
-    "42703": Meaning(Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
+    "42703": _MISSING_OBJECT,
     "42704": _MISSING_OBJECT,
     "42710": Meaning(Taken, "the name is already in use"),
     "42939": Meaning(Blocked, "the name is reserved"),
-    "42P01": Meaning(Blocked, "the ownership registry does not exist"),
+    "42P01": _MISSING_OBJECT,
     "42P04": Meaning(Taken, "the name is already in use"),
     "53100": Meaning(Blocked, "the server's disk is full"),
     "53300": _SERVER_IS_FULL,
@@ -112,11 +112,11 @@ _STATEMENTS: Mapping[str, Meaning] = {
     ),
 }
 
-WITHOUT_REGISTRY: Mapping[str, Meaning] = {
-    "42703": _MISSING_OBJECT,
-    "42P01": _MISSING_OBJECT,
+NOT_MIGRATED = Meaning(Unavailable, "its PostgreSQLInstance has not migrated the registry yet")
+_REGISTRY: Mapping[str, Meaning] = {
+    "42703": NOT_MIGRATED,
+    "42P01": Meaning(Blocked, "the ownership registry does not exist"),
 }
-"""For statements in a Tenant's database, where a missing table is not one of the registry."""
 
 NAME_CLASHES = frozenset({"42710", "42723", "42P07", "55000"})
 """The SQLSTATEs of an install script that finds a name in use; the last is for OR REPLACE."""
@@ -200,6 +200,14 @@ class RefusedAtCommit(psycopg.DatabaseError):
     """The statements succeeded, but a provider's hook rejected the COMMIT."""
 
     sqlstate = "XX000"
+
+
+class _MissingInRegistry(psycopg.DatabaseError):
+    """A statement on the registry has named a table or a column that does not exist."""
+
+    def __init__(self, sqlstate: str | None) -> None:
+        super().__init__()
+        self.sqlstate = sqlstate
 
 
 class NotByPassword(Refused):
@@ -288,7 +296,20 @@ def translating(
         if is_from_trigger(error) and (triggers is None or _names_any(error, triggers)):
             problem = f"{doing}: a trigger failed ({error.sqlstate})"
             raise TriggerFailed(SYSTEM, problem, fix=_TRIGGER_ADVICE) from error
-        raise _of_statement(error, doing, {**_STATEMENTS, **(special or {})}) from error
+        of_registry = _REGISTRY if isinstance(error, _MissingInRegistry) else {}
+        meanings = {**_STATEMENTS, **of_registry, **(special or {})}
+        raise _of_statement(error, doing, meanings) from error
+
+
+@contextmanager
+def on_registry() -> Iterator[None]:
+    """Mark the block's statements, so that `translating` blames a missing table on the registry."""
+    try:
+        yield
+    except (psycopg.errors.UndefinedTable, psycopg.errors.UndefinedColumn) as error:
+        if is_from_trigger(error):
+            raise
+        raise _MissingInRegistry(error.sqlstate) from error
 
 
 def is_from_trigger(error: psycopg.Error) -> bool:
@@ -348,18 +369,18 @@ def lockout_fix(error: EffectError, database: str, *roles: str) -> str:
         database: the database that the role tried to connect to.
         roles: the account's original role, then the one that logged in.
     """
-    place = f"DATABASE {quote(database)}"
+    place = t"DATABASE {database:i}"
     if isinstance(error, PreloadFailed):
-        named = [f"ROLE {quote(role)}" for role in dict.fromkeys(roles)]
-        scopes = (place, *named, *(f"{role} IN {place}" for role in named))
-        statement = "; ".join(f"ALTER {scope} RESET local_preload_libraries" for scope in scopes)
+        named = [t"ROLE {role:i}" for role in dict.fromkeys(roles)]
+        scopes = (place, *named, *(t"{role:q} IN {place:q}" for role in named))
+        fixes = [t"ALTER {scope:q} RESET local_preload_libraries" for scope in scopes]
     elif isinstance(error, ConnectDenied):
-        statement = f"GRANT CONNECT ON {place} TO {quote(roles[0])}"
+        fixes = [t"GRANT CONNECT ON {place:q} TO {roles[0]:i}"]
     elif error.code == "55000":
-        statement = f"ALTER {place} ALLOW_CONNECTIONS true"
+        fixes = [t"ALTER {place:q} ALLOW_CONNECTIONS true"]
     else:
         return ""
-    return f"as the admin role, run {statement}"
+    return f"as the admin role, run {'; '.join(map(statement, fixes))}"
 
 
 def with_fix(error: EffectError, fix: str) -> EffectError:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
+from string.templatelib import Template
 
 from psycopg import sql
 
@@ -51,7 +52,7 @@ class Locale:
 DEFAULT = Locale()
 
 
-def clauses(locale: Locale, table: Table) -> sql.Composed:
+def clauses(locale: Locale, table: Table) -> Template:
     """Return the end of CREATE DATABASE; raise Misconfigured for an unusable ICU locale."""
     options = locale.options
     if not table.since(_LOCALE_PROVIDERS) and options.pop("locale_provider", "") == "icu":
@@ -60,4 +61,4 @@ def clauses(locale: Locale, table: Table) -> sql.Composed:
     if language and not table.connection.rows(_ICU_LOCALE, [f"{language}-x-icu"]):
         problem = f"the server does not have the ICU locale {locale.icu_locale!r}"
         raise Misconfigured(SYSTEM, problem, fix=f"{_FIX}. pg_collation lists the available ones")
-    return sql.Composed([sql.SQL(f" {name} {{}}").format(value) for name, value in options.items()])
+    return sum((t" {sql.SQL(name):q} {value:l}" for name, value in options.items()), t"")

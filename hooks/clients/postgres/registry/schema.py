@@ -1,11 +1,11 @@
 """The ownership registry as a whole: its version, creation and migration."""
 
 from contextlib import suppress
+from string.templatelib import Template
 
 import psycopg
 from psycopg.rows import TupleRow
 
-from hooks.clients.postgres.connecting.connection import Values
 from hooks.clients.postgres.errors import Meaning, translating
 from hooks.clients.postgres.registry import migrations
 from hooks.clients.postgres.registry.table import Table
@@ -52,18 +52,21 @@ class Registry:
     def __init__(self, table: Table) -> None:
         self._table = table
         self._connection = table.connection
+        self._schema = table.schema
 
     @translating("cannot read the ownership registry")
     def info(self) -> RegistryInfo | None:
         """Read the registry's version and probe it; None when there is none."""
-        tables = """
+        tables = t"""
             SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-            WHERE n.nspname = %s AND c.relname = 'meta' AND c.relkind = 'r'
+            WHERE n.nspname = {self._schema} AND c.relname = 'meta' AND c.relkind = 'r'
         """
-        if not self._connection.rows(tables, [self._table.schema]):
+        if not self._connection.rows(tables):
             return None
-        query = "SELECT min_code, extract(epoch FROM now() - swept_at)::float8 FROM {schema}.meta"
-        min_code, sweep_age = self._read_meta(query)
+        min_code, sweep_age = self._read_meta(
+            t"SELECT min_code, extract(epoch FROM now() - swept_at)::float8"
+            t" FROM {self._schema:i}.meta"
+        )
         outdated = self._outdated()
         writable = self._writable(_PROBE)
         if writable and self._table.has_logins():
@@ -83,9 +86,9 @@ class Registry:
         with suppress(*_ALREADY_EXISTS), self._connection.atomic():
             # An administrator may have created the schema. IF NOT EXISTS would still require CREATE
             # on the database.
-            schema = "SELECT oid FROM pg_namespace WHERE nspname = %s"
-            if not self._connection.rows(schema, [self._table.schema]):
-                self._table.read("CREATE SCHEMA {schema}")
+            existing = t"SELECT oid FROM pg_namespace WHERE nspname = {self._schema}"
+            if not self._connection.rows(existing):
+                self._connection.rows(t"CREATE SCHEMA {self._schema:i}")
             self._table.read(migrations.VERSION_1 + migrations.TO_CURRENT)
 
     @translating("cannot change its tables")
@@ -93,47 +96,46 @@ class Registry:
         """Migrate the tables to the current version, in one transaction."""
         with self._connection.atomic():
             # A waiting ALTER TABLE blocks all readers of the registry.
-            self._table.read("SET LOCAL lock_timeout = '1s'")
+            self._connection.rows("SET LOCAL lock_timeout = '1s'")
             # Serializes concurrent migrations.
-            self._table.read("SELECT FROM {schema}.meta FOR UPDATE")
+            self._table.read(t"SELECT FROM {self._schema:i}.meta FOR UPDATE")
             if self._outdated():
                 self._table.read(migrations.TO_CURRENT)
 
     @translating("cannot record the sweep in the ownership registry")
     def record_sweep(self) -> None:
         """Record that a sweep ended now."""
-        self._table.change("UPDATE {schema}.meta SET swept_at = now()")
+        self._table.change(t"UPDATE {self._schema:i}.meta SET swept_at = now()")
 
     def _outdated(self) -> bool:
         """Return whether the tables need a migration; newer versions do not."""
-        query = """
-            SELECT schema_version < %s OR schema_version = %s AND %s <> (
-                SELECT count(*) FROM pg_attribute a
-                JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-                WHERE n.nspname = %s AND c.relname || '.' || a.attname = ANY(%s))
-            FROM {schema}.meta
-        """
         columns = list(migrations.ADDED_COLUMNS)
         version = REGISTRY_VERSION
-        values = [version, version, len(columns), self._table.schema, columns]
-        (is_outdated,) = self._read_meta(query, values)
+        query = t"""
+            SELECT schema_version < {version} OR schema_version = {version} AND {len(columns)} <> (
+                SELECT count(*) FROM pg_attribute a
+                JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+                WHERE n.nspname = {self._schema} AND c.relname || '.' || a.attname = ANY({columns}))
+            FROM {self._schema:i}.meta
+        """
+        (is_outdated,) = self._read_meta(query)
         return bool(is_outdated)
 
-    def _read_meta(self, query: str, values: Values = ()) -> TupleRow:
+    def _read_meta(self, query: Template) -> TupleRow:
         """Read the one row of `meta`. Without it, the other tables may lack their rows too."""
-        rows = self._table.read(query, values)
+        rows = self._table.read(query)
         if not rows:
             raise _WITHOUT_ROWS.error()
         return rows[0]
 
     def _owned(self) -> bool:
         """Return whether the admin role has the privileges of the tables' owner."""
-        query = """
+        query = t"""
             SELECT pg_has_role(c.relowner, 'USAGE')
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-            WHERE n.nspname = %s AND c.relname = 'tenant'
+            WHERE n.nspname = {self._schema} AND c.relname = 'tenant'
         """
-        return self._connection.rows(query, [self._table.schema]) == [(True,)]
+        return self._connection.rows(query) == [(True,)]
 
     def _migration_by_hand(self) -> str:
         """Return the migration as one line of SQL."""

@@ -11,7 +11,7 @@ from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.registry.table import Table
 from hooks.core.errors import Denied
-from hooks.core.text import quote
+from hooks.core.text import statement
 
 # Each role and slot that has its recorded OID, with its account's row and its Tenant.
 _ROLES = """
@@ -88,26 +88,25 @@ class Limits:
     @translating("cannot set the connection limit")
     def set_limit(self, role: str, limit: int) -> None:
         """Set the limit of a role and its slots. A limit of 0 is an administrator's lock."""
-        roles = self._connection.rows(self._compose(_OF_ACCOUNT), [role])
-        statements = "; ".join(
-            f"ALTER ROLE {quote(name)} CONNECTION LIMIT {limit:d}"
-            for _, name, current in sorted(roles)
-            if current not in (0, limit)
-        )
-        if not statements:
+        roles = self._table.read(self._compose(_OF_ACCOUNT), [role])
+        outdated = [name for _, name, current in sorted(roles) if current not in (0, limit)]
+        if not outdated:
             return
+        statements = sql.SQL("; ").join(
+            t"ALTER ROLE {name:i} CONNECTION LIMIT {limit:l}" for name in outdated
+        )
         for (pid,) in self._connection.rows(_ALTERING, [[oid for oid, _, _ in roles]]):
             Blockers(self._connection).terminate(pid)
         try:
             self._table.retry(role, partial(self._connection.rows, statements))
         except psycopg.errors.InsufficientPrivilege as error:
-            fix = f"have a superuser run {statements}"
+            fix = statement(t"have a superuser run {statements:q}")
             raise Denied(SYSTEM, "the admin role cannot alter this role", fix=fix) from error
 
     @translating("cannot read the server's sessions")
     def usage(self) -> list[tuple[str | None, str, int]]:
         """Return Tenant, role and number of sessions for all but the admin role, busiest first."""
-        return self._connection.rows(self._compose(_USAGE))
+        return self._table.read(self._compose(_USAGE))
 
     @translating("cannot count the server's connections")
     def has_spare_connections(self) -> bool:

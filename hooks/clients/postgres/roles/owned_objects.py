@@ -10,7 +10,7 @@ from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM
 from hooks.core import advice, messages
 from hooks.core.errors import Blocked
-from hooks.core.text import quote
+from hooks.core.text import statement
 
 _SHOWN_STATEMENTS = 3
 
@@ -37,10 +37,11 @@ _OWNERSHIP = """
 
 def databases_advice(connection: PostgresConnection, role: str, databases: Sequence[str]) -> str:
     """Return the problem that a role owns databases, and how to keep or drop them."""
-    shown = [quote(each) for each in sorted(databases, key=repr)[:_SHOWN_STATEMENTS]]
+    shown = sorted(databases, key=repr)[:_SHOWN_STATEMENTS]
     owner, create = _new_owner(connection, role)
-    keep = "; ".join([*create, *(f"ALTER DATABASE {each} OWNER TO {owner}" for each in shown)])
-    first_drop, *other_drops = (f"run DROP DATABASE {each}" for each in shown)
+    transfers = (statement(t"ALTER DATABASE {each:i} OWNER TO {owner:i}") for each in shown)
+    keep = "; ".join([*create, *transfers])
+    first_drop, *other_drops = (statement(t"run DROP DATABASE {each:i}") for each in shown)
     them = "them" if len(databases) > 1 else "it"
     return messages.sentences(
         f"you can keep {them}, or drop {them}",
@@ -55,7 +56,7 @@ def removal_advice(
 ) -> str:
     """Return the sentences on removing a role from a database; `revokes` precede DROP OWNED."""
     owns_objects, needs_more_steps, member_of = _row(connection, _OWNERSHIP, role, database)
-    statements = [*revokes, f"DROP OWNED BY {quote(role)}"]
+    statements = [*revokes, statement(t"DROP OWNED BY {role:i}")]
     if not owns_objects:
         return f"To remove them, {advice.in_database(database, '; '.join(statements))}"
     choice = f"You can drop its objects in {database!r}, or keep them"
@@ -64,11 +65,12 @@ def removal_advice(
         return f"{choice}. To keep them, follow {advice.KEEP_OBJECTS}"
     create: list[str] = []
     if member_of:
-        owner = quote(member_of)
+        owner = member_of
     else:
         owner, create = _new_owner(connection, role)
     # In one transaction, because after a failed transfer, DROP OWNED would drop the objects.
-    statements = ["BEGIN", *create, f"REASSIGN OWNED BY {quote(role)} TO {owner}", *statements]
+    transfer = statement(t"REASSIGN OWNED BY {role:i} TO {owner:i}")
+    statements = ["BEGIN", *create, transfer, *statements]
     keep = advice.in_database(database, "; ".join([*statements, "COMMIT"]))
     grants = f"kept objects need the grants in {advice.KEEP_OBJECTS}, and so does a dump"
     cautions = [] if member_of else [grants]
@@ -76,10 +78,10 @@ def removal_advice(
 
 
 def _new_owner(connection: PostgresConnection, role: str) -> tuple[str, list[str]]:
-    """Return the quoted name of the role that keeps another's objects, and what creates it."""
+    """Return the name of the role that keeps another's objects, and what creates it."""
     name, exists = _row(connection, _NEW_OWNER, role)
-    create = [] if exists else [f"CREATE ROLE {quote(name)} NOLOGIN"]
-    return quote(name), create
+    create = [] if exists else [statement(t"CREATE ROLE {name:i} NOLOGIN")]
+    return name, create
 
 
 def _row(connection: PostgresConnection, query: str, *names: str) -> tuple[Any, ...]:

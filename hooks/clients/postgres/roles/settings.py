@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from string.templatelib import Template
 
 import psycopg
 from psycopg import sql
@@ -45,13 +46,13 @@ class FoundSettings:
     can_record: bool = True
 
 
-def statement(role: str, database: str, name: str, value: SettingValue | None) -> sql.Composed:
+def statement(role: str, database: str, name: str, value: SettingValue | None) -> Template:
     """Return the statement that sets a parameter of a role in a database; None resets it."""
-    alter = sql.SQL("ALTER ROLE {} IN DATABASE {} ").format(*map(sql.Identifier, (role, database)))
+    alter = t"ALTER ROLE {role:i} IN DATABASE {database:i}"
     if value is None:
-        return alter + sql.SQL("RESET {}").format(sql.Identifier(name))
+        return t"{alter:q} RESET {name:i}"
     arguments = sql.SQL(", ").join(map(sql.Literal, value))
-    return alter + sql.SQL("SET {} = {}").format(sql.Identifier(name), arguments)
+    return t"{alter:q} SET {name:i} = {arguments:q}"
 
 
 class RoleSettings:
@@ -74,7 +75,7 @@ class RoleSettings:
             "database": database,
             "prefixes": sorted({f"{name}=".encode() for name, _ in pairs}),
             "limit": _MAX_BYTES,
-            "table": self._table.compose("{table}").as_string(),
+            "table": self._table.identifier.as_string(),
         }
         ((entries, can_record),) = self._connection.rows(_CURRENT, values)
         current = dict(parse_setting(entry.decode(errors="replace")) for entry in entries)
@@ -89,10 +90,11 @@ class RoleSettings:
             return f"remove {name}, which needs PostgreSQL {since // 10000} or later"
         try:
             if name == "search_path":  # any name will do, if the server's encoding has it
-                self._connection.rows("SELECT %s::text[]", [list(value)])
+                self._connection.rows(t"SELECT {list(value)}::text[]")
             elif not name.endswith("_timeout"):  # which could end this session, and is valid
                 # The value lasts only until the end of this statement.
-                self._connection.rows("SELECT set_config(%s, %s, true)", [name, *value])
+                (argument,) = value
+                self._connection.rows(t"SELECT set_config({name}, {argument}, true)")
         except psycopg.errors.UntranslatableCharacter:
             return f"correct {name}, which has a character that the server's encoding lacks"
         except psycopg.errors.InvalidParameterValue:
