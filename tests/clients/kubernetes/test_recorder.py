@@ -8,13 +8,18 @@ from typing import NamedTuple
 import pytest
 from structlog.testing import capture_logs
 
+from hooks import application
 from hooks.clients.kubernetes import connect
 from hooks.clients.kubernetes.recorder import Recorder
 from hooks.core.events import Event
+from hooks.settings import Settings
 from metalocal.cluster.kinds import EVENT
 from metalocal.http_server import Response
+from tests.support.accounts.controller import INSTANCES
 from tests.support.api_server import TOKEN
-from tests.support.server.process import kubeconfig, until
+from tests.support.demo import shared
+from tests.support.server.process import environ, kubeconfig, until
+from tests.support.server.stubs import bearer
 
 LAST = Event("Last", "written after the others")
 
@@ -108,3 +113,41 @@ def test_caller_does_not_wait_and_a_refusal_is_logged(bare, tmp_path):
         "reason": "First",
         "problem": "Kubernetes: no RBAC permission to create events in namespace shop (403)",
     }
+
+
+def test_details_are_only_in_the_log(server, cluster, tmp_path):
+    recorder = Recorder(connect(server.kubeconfig(tmp_path / "kubeconfig")), logs_events=True)
+    with capture_logs() as logs:
+        recorder(subject(), Event("Ended", "Ended it", details={"applications": ["billing"]}))
+        until(lambda: cluster.list(EVENT))
+    assert logs == [
+        {
+            "event": "event",
+            "log_level": "info",
+            "kind": "Thing",
+            "namespace": "shop",
+            "name": "orders",
+            "reason": "Ended",
+            "message": "Ended it",
+            "applications": ["billing"],
+        }
+    ]
+    assert "billing" not in json.dumps(cluster.list(EVENT))
+
+
+def test_server_logs_the_events_of_a_request(server, cluster, tmp_path):
+    cluster.load({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}})
+    was_ready = {"type": "Ready", "status": "True", "reason": "Ready", "message": ""}
+    was_ready["lastTransitionTime"] = "2026-01-01T00:00:00Z"
+    cluster.load(shared() | {"status": {"conditions": [was_ready]}})
+    parent = cluster.get(INSTANCES, None, "shared")
+    variables = environ(tmp_path) | {"KUBECONFIG": str(server.kubeconfig(tmp_path / "kubeconfig"))}
+    client = application.build(Settings.from_env(variables)).wsgi.test_client()
+    with capture_logs() as logs:
+        client.post("/instance/sync", json={"parent": parent}, headers=bearer())
+        until(lambda: cluster.list(EVENT))
+    (stored,) = cluster.list(EVENT)
+    (logged,) = [each for each in logs if each["event"] == "event"]
+    assert logged["name"] == "shared"
+    assert logged["reason"] == "NotReady"
+    assert logged["message"] == stored["message"]
