@@ -68,6 +68,7 @@ WARNING = condition("Warning", "True", "NeedsAttention")
             applied={"refusals": [{"error": TEXT}]},
         ),
         "init SQL": {"annotations": {STATE: f"JobFailed: {TEXT}"}},
+        "deferred init SQL": {"annotations": {STATE: f"DeferredToOperator: {TEXT}"}},
     },
 )
 def test_text_of_a_problem_may_differ(template):
