@@ -130,7 +130,8 @@ def _accepted_notes(ingestion: Manifest) -> dict[str, str]:
     """Return the notes on an accepted spec, as the details of a diagnosis."""
     accepted = manifests.condition(ingestion, "Accepted")
     message = accepted.get("message") or status.NO_NOTES
-    has_notes = accepted.get("status") == "True" and message != status.NO_NOTES
+    warning = diagnosis.reported_warning(ingestion).get("warning")  # which is shown too
+    has_notes = accepted.get("status") == "True" and message not in (status.NO_NOTES, warning)
     return {"accepted": str(message)} if has_notes else {}
 
 
