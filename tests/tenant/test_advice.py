@@ -740,3 +740,17 @@ def test_reassigned_database_survives_deletion_with_its_tables(
     tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
     assert env.is_deleted()
     assert env.query_column(tables, database=f"{env.name}_kept") == ["kept"]
+
+
+def test_reassigned_database_with_the_longest_name_can_be_kept(env, administrator):
+    database = env.name.ljust(63, "x")
+    env.create_ready_tenant(database=database)
+    env.as_superuser(f"ALTER DATABASE {database} OWNER TO postgres")
+    oid = env.query_column("SELECT oid FROM pg_database WHERE datname = %s", database)
+    env.delete()
+    sync_until_reported(env, "has another owner, and is not dropped")
+
+    chooses('ALTER DATABASE "\\w+" RENAME TO')(administrator)
+
+    (renamed,) = env.query_column("SELECT datname FROM pg_database WHERE oid = %s", *oid)
+    assert renamed.endswith("_kept")
