@@ -28,6 +28,7 @@ from bench import (
 from bench.processes import export
 from bench.results import Result, table
 from bench.testbed import start_testbed
+from hooks.shared.parsers import Parser
 
 FEW_TENANTS = 10
 MEMORY_TENANTS = 3
@@ -82,7 +83,7 @@ def main() -> None:
 
 
 def _arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m bench", description=__doc__)
+    parser = Parser(prog="python -m bench", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="finish within a minute")
     parser.add_argument("--tenants", type=int, help="Ready Tenants in the large environment")
     parser.add_argument(

@@ -4,7 +4,6 @@ The attackers run in a separate process, `python -m bench.attack`, so that they 
 simulators in this one. To add an attack, add a function to `ATTACKS`.
 """
 
-import argparse
 import json
 import socket
 import ssl
@@ -25,6 +24,7 @@ import requests
 from bench.client import Call, Client
 from bench.results import Result, Series, compare, timed
 from bench.testbed import Testbed
+from hooks.shared.parsers import Parser
 from hooks_demo.shipped import ROOT
 from metalocal.metacontroller.webhook import HookConnection
 
@@ -184,7 +184,7 @@ def _probing(testbed: Testbed) -> Iterator[Series]:
 
 def main() -> None:
     """Attack until killed."""
-    parser = argparse.ArgumentParser(prog="python -m bench.attack", description=main.__doc__)
+    parser = Parser(prog="python -m bench.attack", description=main.__doc__)
     for name in ("url", "ca_file", "token_file"):
         parser.add_argument(name)
     arguments = parser.parse_args()

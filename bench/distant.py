@@ -5,7 +5,6 @@ a real API server. Metacontroller and External Secrets are simulated there unles
 configured, as in the end-to-end tests.
 """
 
-import argparse
 import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
@@ -20,6 +19,7 @@ from bench.team_delays import OTHER_INSTANCE, create_instance
 from bench.testbed import INSTANCE, INSTANCES, Testbed, is_ready, start_testbed
 from bench.usage import await_quiet
 from hooks.shared.manifests import Manifest
+from hooks.shared.parsers import Parser
 from hooks_demo.samples import LocalServer
 from hooks_demo.servers.certificates import Authority
 
@@ -32,7 +32,7 @@ _ROUND_TRIPS = {"first sync": 43, "resync": 14, "change of access": 59}
 
 def main() -> None:
     """Run the measurements."""
-    parser = argparse.ArgumentParser(prog="python -m bench.distant", description=__doc__)
+    parser = Parser(prog="python -m bench.distant", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="bench-") as name:

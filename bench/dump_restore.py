@@ -3,7 +3,6 @@
 The Pod's scripts run as local processes, so the times exclude its start and the network.
 """
 
-import argparse
 import io
 import multiprocessing
 import os
@@ -21,6 +20,7 @@ from pathlib import Path
 
 from hooks.plugin.data import dump, restore
 from hooks.plugin.data.workspace import Workspace
+from hooks.shared.parsers import Parser
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
@@ -36,7 +36,7 @@ _FILL = """
 
 def main() -> None:
     """Print the time of each command and of its stages, for each size."""
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = Parser(description=__doc__)
     parser.add_argument("megabytes", nargs="*", type=int, default=[100, 1000])
     for megabytes in parser.parse_args().megabytes:
         with tempfile.TemporaryDirectory() as name:

@@ -20,6 +20,7 @@ from bench import team_delays
 from bench.cluster import create_ready, discard, tenants
 from bench.processes import export
 from bench.usage import Figures
+from hooks.shared.parsers import Parser
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
@@ -65,7 +66,7 @@ def main() -> None:
 
 
 def _arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m bench.end_to_end", description=__doc__)
+    parser = Parser(prog="python -m bench.end_to_end", description=__doc__)
     parser.add_argument("--tenants", type=int, default=100, help="the size of the burst")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--baseline", metavar="COMMIT", help="a commit to compare with")

@@ -1,6 +1,5 @@
 """`make docs` writes the generated files. With `--check`, as in `make check`, it only compares."""
 
-import argparse
 import sys
 
 from docgen import ROOT
@@ -10,11 +9,12 @@ from docgen.copies import copies
 from docgen.markdown import page
 from docgen.pages import PAGES
 from docgen.trial import trial_files
+from hooks.shared.parsers import Parser
 
 
 def main() -> None:
     """Write or compare every generated file."""
-    parser = argparse.ArgumentParser(prog="docgen")
+    parser = Parser(prog="docgen")
     parser.add_argument("--check", action="store_true", help="fail if a file is out of date")
     is_check = parser.parse_args().check
     reference = ROOT / "docs" / "reference"

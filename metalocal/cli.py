@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from hooks.shared.parsers import Parser
 from hooks.shared.token_files import read_token
 from metalocal import check, child_status, proxy, replay, run
 from metalocal.child_status import BadRule
@@ -82,7 +83,7 @@ def _parse_arguments(given: Sequence[str]) -> argparse.Namespace:
 
 def _parsers() -> tuple[argparse.ArgumentParser, Mapping[str, argparse.ArgumentParser]]:
     """Return the top-level parser, and the parser of each command."""
-    parser = argparse.ArgumentParser(
+    parser = Parser(
         prog="metalocal", description="Run, check, record and replay Metacontroller hooks."
     )
     commands = parser.add_subparsers(required=True, metavar="COMMAND")

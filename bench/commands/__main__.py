@@ -17,6 +17,7 @@ from bench.commands.measurement import Cost
 from bench.commands.objects import Objects
 from bench.end_to_end import installed
 from bench.processes import export
+from hooks.shared.parsers import Parser
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.shipped import ROOT
 
@@ -50,7 +51,7 @@ def main() -> None:
 
 
 def _arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m bench.commands", description=__doc__)
+    parser = Parser(prog="python -m bench.commands", description=__doc__)
     parser.add_argument("--baseline", metavar="COMMIT", help="a commit to compare with")
     parser.add_argument(
         "--objects", type=int, nargs="+", default=[10, 100], help="half Tenants, and half logins"
