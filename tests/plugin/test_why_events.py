@@ -88,6 +88,16 @@ def test_newest_sync_error_precedes_the_diagnosis_with_its_age(kubectl):
     ]
 
 
+def test_diagnosis_of_a_lock_out_precedes_the_events(kubectl):
+    overdue = {"type": "CredentialRotated", "status": "False", "reason": "RotationOverdue"}
+    overdue |= {"message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+    kubectl.cluster.load(deepcopy(TENANT) | {"status": {"conditions": [overdue]}})
+    add_child(kubectl, "False")
+    outcome = kubectl.plugin(WHY)
+    assert outcome.stdout[0] == DIAGNOSIS
+    assert "  | UpdateFailed: exceeded quota" in outcome.stdout
+
+
 def test_ready_object_has_no_events(kubectl):
     record(kubectl, TENANT, "SyncError", "repaired since")
     diagnose(kubectl, code=0)

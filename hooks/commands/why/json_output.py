@@ -1,6 +1,7 @@
 """Format a diagnosis for `-o json`."""
 
 from hooks.commands.why.advice import next_steps
+from hooks.core.messages import sentences
 from hooks.diagnosis import Diagnosis, ExplainedKind
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -35,7 +36,7 @@ def document(
         "name": manifests.name(manifest),
         "ready": why.ready.status,
         "reason": why.ready.reason,
-        "message": why.ready.message,
+        "message": sentences(why.notice, why.ready.message),
         "gates": [
             {"name": JSON_GATE_NAMES.get(step.name, step.name), "state": step.state}
             for step in why.steps
