@@ -36,3 +36,4 @@ def test_list_setting_is_split_into_elements(names):
 def test_long_role_names_have_distinct_slots_that_fit():
     names = {*slot_names("x" * 61), *slot_names("x" * 62), *slot_names("x" * 63)}
     assert [len(name) for name in names] == [63] * 6
+    assert "x" * 52 + "_21210f96_a" in names  # existing roles have this name
