@@ -1,6 +1,5 @@
 """The diagnosis and the next commands that `hooks why` shows for a DruidIngestion."""
 
-import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -10,6 +9,7 @@ from hooks.clients.druid import streams
 from hooks.core.conditions import READY, ready_from_status
 from hooks.core.contract import Request
 from hooks.core.errors import Remedy
+from hooks.core.text import command
 from hooks.diagnosis import Diagnosis, ExplainedKind, Step, kubectl
 from hooks.ingestion import gates, reasons, status
 from hooks.ingestion.batch.gates import adopt_command, describe_wait
@@ -115,7 +115,7 @@ def _with_supervisor_errors(why: Diagnosis, ingestion: Manifest) -> Diagnosis:
     why = replace(why, notes=tuple(f"Druid: {error}" for error in errors))
     if not streams.has_unavailable_offset(supervisor.get("state", ""), errors):
         return why
-    describe = f"{kubectl(ingestion)} describe druidin {manifests.name(ingestion)}"
+    describe = command(t"{kubectl(ingestion):q} describe druidin {manifests.name(ingestion)}")
     return replace(why, commands=(describe,), pages=(OUT_OF_RANGE_PAGE,))
 
 
@@ -144,20 +144,20 @@ def next_steps(ingestion: Manifest, why: Diagnosis, controller_namespace: str) -
         yield from _fix_credentials(ingestion)
         return
     if why.remedy is Remedy.EDIT:
-        yield f"{here} edit druidin {name}"
+        yield command(t"{here:q} edit druidin {name}")
         return
     runs = from_status(manifests.status(ingestion))
     if reason == reasons.PREVIOUS_RUN_FOUND and runs:
         yield adopt_command(manifests.namespace(ingestion), name, runs[0].id)
         return
     cluster = (ingestion.get("spec") or {}).get("druidCluster")
-    patch = f"{here} patch druidin {name} --type=merge -p"
+    patch = command(t"{here:q} patch druidin {name} --type=merge -p")
     known = {
-        **dict.fromkeys(reasons.IN_FLIGHT, f"{here} get druidin {name} --watch"),
-        **dict.fromkeys(_SPEC_REASONS, f"{here} edit druidin {name}"),
+        **dict.fromkeys(reasons.IN_FLIGHT, command(t"{here:q} get druidin {name} --watch")),
+        **dict.fromkeys(_SPEC_REASONS, command(t"{here:q} edit druidin {name}")),
         **dict.fromkeys(
             _DRUID_REASONS,
-            f"{here} get pods,endpointslices -l {shlex.quote(f'druid_cr={cluster}')}",
+            command(t"{here:q} get pods,endpointslices -l druid_cr={cluster}"),
         ),
         reasons.SPEC_NOT_FOUND: f"{here} describe configmaps",
         reasons.ROUTER_NOT_FOUND: f"{here} get services --show-labels",
@@ -168,14 +168,14 @@ def next_steps(ingestion: Manifest, why: Diagnosis, controller_namespace: str) -
         reasons.SUPERVISOR_LOST: f"""{patch} '{{"spec":{{"drift":"Restore"}}}}'""",
         reasons.SUSPENDED: f"""{patch} '{{"spec":{{"suspend":false}}}}'""",
     }
-    yield known.get(reason, f"{here} describe druidin {name}")
+    yield known.get(reason, command(t"{here:q} describe druidin {name}"))
 
 
 def _fix_credentials(ingestion: Manifest) -> Iterator[str]:
     auth = ingestion["spec"].get("auth") or {}
     secret = auth.get("secretRef") or {}
     if not secret.get("name"):
-        yield f"{kubectl(ingestion)} edit druidin {manifests.name(ingestion)}"
+        yield command(t"{kubectl(ingestion):q} edit druidin {manifests.name(ingestion)}")
         return
     where = secret.get("namespace") or manifests.namespace(ingestion)
     user = auth.get("usernameKey") or "OperatorUserName"

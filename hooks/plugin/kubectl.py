@@ -4,12 +4,12 @@ import json
 import re
 import shlex
 import subprocess
+import urllib.parse
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from urllib.parse import quote
 
 from hooks.shared.manifests import Manifest
 
@@ -125,7 +125,8 @@ class Kubectl:
         """List a namespace's Pods. For thousands, `get` would spend seconds on formatting them."""
         if self.misroutes_raw:
             return self.get("pods", f"--namespace={namespace}")
-        printed = self.raw("get", f"/api/v1/namespaces/{quote(namespace, safe='')}/pods")
+        segment = urllib.parse.quote(namespace, safe="")
+        printed = self.raw("get", f"/api/v1/namespaces/{segment}/pods")
         try:
             return list(json.loads(printed)["items"] or ())
         except ValueError, KeyError:

@@ -15,7 +15,7 @@ from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.reads import UNREAD, Found
-from hooks.core.text import quote
+from hooks.core.text import statement
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.options import SCHEMAS
 
@@ -72,8 +72,10 @@ def _warn_of_operator(facts: AccountFacts, names: set[str]) -> str:
 def _warn_of_other_owner(facts: AccountFacts, names: set[str]) -> str:
     if not names:
         return ""
-    role = quote(facts.row.role)
-    statements = "; ".join(f"ALTER SCHEMA {quote(name)} OWNER TO {role}" for name in sorted(names))
+    role = facts.row.role
+    statements = "; ".join(
+        statement(t"ALTER SCHEMA {name:i} OWNER TO {role:i}") for name in sorted(names)
+    )
     transfer = advice.in_database(facts.row.database, statements)
     return messages.sentences(
         f"another role owns schema {messages.few(map(repr, names))}",

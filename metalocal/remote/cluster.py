@@ -10,10 +10,10 @@ other clients install later are not discovered.
 import contextlib
 import threading
 import time
+import urllib.parse
 from datetime import UTC
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Self
-from urllib.parse import quote
 
 from hooks.shared import manifests
 from metalocal.cluster.kinds import CRD, EVENT, ApiError, ApiKind, kinds_of, warning_event
@@ -220,7 +220,7 @@ def _path(kind: ApiKind, namespace: str | None, name: str = "") -> str:
     parts.append(kind.plural)
     if name:
         parts.append(name)
-    return "".join(f"/{quote(part, safe='')}" for part in parts)
+    return "".join(f"/{urllib.parse.quote(part, safe='')}" for part in parts)
 
 
 def _discover(client: KubeClient) -> Iterator[tuple[ApiKind, bool]]:

@@ -207,7 +207,7 @@ def test_certificate_names_are_not_checked_below_verify_full() -> None:
         ),
         "no-schema": (
             {"registry_creatable": False},
-            "GRANT CREATE ON DATABASE postgres TO <admin role>",
+            'GRANT CREATE ON DATABASE "postgres" TO <admin role>',
         ),
     },
 )

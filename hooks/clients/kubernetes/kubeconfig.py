@@ -5,10 +5,10 @@ and a plugin runs in the directory of the cluster's file.
 """
 
 import os
+import urllib.parse
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from urllib.parse import quote
 
 import yaml
 
@@ -50,7 +50,7 @@ class Context:
             yield "Impersonate-Group", group
         for key, values in self.user.get("as-user-extra", {}).items():
             for value in values:
-                yield f"Impersonate-Extra-{quote(key, safe='')}", value
+                yield f"Impersonate-Extra-{urllib.parse.quote(key, safe='')}", value
 
 
 def paths_of_user() -> str:

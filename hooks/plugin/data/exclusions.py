@@ -1,9 +1,9 @@
 """The option --exclude: what it matches, what goes with that, and how to advise it."""
 
-import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from hooks.core.text import command
 from hooks.plugin.data.entries import OF_DATABASE, PROPERTIES, Entry, plain, summary
 
 UNDETECTED = "uses of an excluded object inside function bodies are not detected"
@@ -59,7 +59,7 @@ class Dependencies:
 
 def options(entries: Sequence[Entry]) -> str:
     """Advise an option for each object. A policy gets none, as its loss can expose rows."""
-    words = [f"--exclude {shlex.quote(str(each))}" for each in entries if each.kind != "POLICY"]
+    words = [command(t"--exclude {each}") for each in entries if each.kind != "POLICY"]
     policies = [str(each) for each in entries if each.kind == "POLICY"]
     steps = [f"change {', '.join(policies)} in the source"] if policies else []
     if words:

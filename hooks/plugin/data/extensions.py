@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from hooks.core import advice
-from hooks.core.text import quote
+from hooks.core.text import quote, statement
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import NAME, Entry, unquote
 from hooks.plugin.data.exclusions import Dependencies
@@ -76,8 +76,8 @@ def _with_required(chosen: Sequence[Extension], missing: Sequence[Extension]) ->
 
 def _installation(extensions: Sequence[Extension], target: Database) -> Iterator[str]:
     if misplaced := [quote(each.name) for each in extensions if each.name in target.extensions]:
-        yield f"DROP EXTENSION {', '.join(misplaced)}"
+        yield statement(t"DROP EXTENSION {', '.join(misplaced):q}")
     for schema in sorted({each.schema for each in extensions} - target.schemas.keys()):
-        yield f"CREATE SCHEMA IF NOT EXISTS {quote(schema)} AUTHORIZATION {quote(target.role)}"
+        yield statement(t"CREATE SCHEMA IF NOT EXISTS {schema:i} AUTHORIZATION {target.role:i}")
     for each in extensions:
-        yield f"CREATE EXTENSION {quote(each.name)} SCHEMA {quote(each.schema)} CASCADE"
+        yield statement(t"CREATE EXTENSION {each.name:i} SCHEMA {each.schema:i} CASCADE")

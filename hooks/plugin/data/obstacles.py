@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hooks.core import advice
-from hooks.core.text import quote
+from hooks.core.text import statement
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import NAME, PROPERTIES, ROUTINES, Entry, plain, unquote
 
@@ -52,7 +52,7 @@ def _missing_privilege(entry: Entry, target: Database) -> Obstacle | None:
     if server and (wrapper := unquote(server[1])) not in target.wrappers:
         if wrapper == "file_fdw":  # USAGE would not be enough
             return Obstacle("the Tenant's role may not read the server's files")
-        grant = f"GRANT USAGE ON FOREIGN DATA WRAPPER {quote(wrapper)} TO {quote(target.role)}"
+        grant = statement(t"GRANT USAGE ON FOREIGN DATA WRAPPER {wrapper:i} TO {target.role:i}")
         return Obstacle(
             f"the Tenant's role may not use the foreign data wrapper {wrapper}",
             advice.in_database(target.name, grant, risk=_WRAPPER_RISK),

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from hooks.core import advice
-from hooks.core.text import quote
+from hooks.core.text import quote, statement
 from hooks.plugin.data import privileges
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
@@ -45,7 +45,8 @@ class Selection:
         self._lost: set[str] = set()
         created = [e for e in extensions if e.is_installable(target) and not e.is_installed(target)]
         self.moved = [each.name for each in created if each.name in target.extensions]
-        self.before = [f"DROP EXTENSION {', '.join(map(quote, self.moved))};"] if self.moved else []
+        names = ", ".join(map(quote, self.moved))
+        self.before = [statement(t"DROP EXTENSION {names:q};")] if names else []
         self._provided = {each.entry.id for each in extensions if each not in created}
         self._owned = {each.entry.id for each in extensions if each.name in target.own_extensions}
         self._occupied = {"public", *(schema for schema, _ in target.routines)}
@@ -77,7 +78,7 @@ class Selection:
         if is_own is None:
             self._create(entry)
         elif is_own and name not in self._occupied:
-            self.before.append(f"DROP SCHEMA {quote(name)};")
+            self.before.append(statement(t"DROP SCHEMA {name:i};"))
             self._create(entry)
         elif is_own:
             self._owned.add(entry.id)
@@ -106,7 +107,7 @@ class Selection:
                 if may_insert:
                     self.kept.append(entry)
                     return
-                grant = f"GRANT INSERT ON {quote(schema)}.{quote(name)} TO {quote(target.role)}"
+                grant = statement(t"GRANT INSERT ON {schema:i}.{name:i} TO {target.role:i}")
                 fix = advice.in_database(target.name, grant, risk=_ROWS_RISK)
         self.losses.append(f"{entry}: to restore these rows of an extension's table, {fix}")
 

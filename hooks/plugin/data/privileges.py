@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from hooks.core import advice
-from hooks.core.text import quote
+from hooks.core.text import quote, statement
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import NAME, PUBLIC, Entry, plain, summary, unquote
 from hooks.plugin.kubectl import Failure
@@ -52,9 +52,10 @@ class Grant:
     option: str
 
     def __str__(self) -> str:
-        default = f"ALTER DEFAULT PRIVILEGES {self.in_schema}" if self.creator else ""
-        role = f"{'TO' if self.verb == 'GRANT' else 'FROM'} {quote(self.role)}"
-        return f"{default}{self.verb} {self.privileges} ON {self.on} {role}{self.option};"
+        default = t"ALTER DEFAULT PRIVILEGES {self.in_schema:q}" if self.creator else t""
+        role = t"TO {self.role:i}" if self.verb == "GRANT" else t"FROM {self.role:i}"
+        change = t"{self.verb:q} {self.privileges:q} ON {self.on:q} {role:q}{self.option:q}"
+        return statement(t"{default:q}{change:q};")
 
     @property
     def is_on_routines(self) -> bool:
@@ -83,8 +84,8 @@ class Translation:
 
 def grants_of(entry: Entry) -> Iterator[Grant]:
     """Parse the statements of an ACL, or raise Failure."""
-    for statement in entry.statements:
-        creator, schema, verb, privileges, on, role, option = _parse(_GRANT, statement)
+    for sql in entry.statements:
+        creator, schema, verb, privileges, on, role, option = _parse(_GRANT, sql)
         yield Grant(unquote(creator), schema, verb, privileges, on.strip(), unquote(role), option)
 
 
@@ -136,8 +137,8 @@ def policies(
     """Return the statements of policies with the new roles, and the policies of each other role."""
     statements: list[str] = []
     unmapped: dict[str, list[str]] = defaultdict(list)
-    for statement in (each for entry in entries for each in entry.statements):
-        head, name, listed, rest = _parse(_POLICY, statement)
+    for sql in (each for entry in entries for each in entry.statements):
+        head, name, listed, rest = _parse(_POLICY, sql)
         names = _listed_roles(listed)
         for role in set(names) - roles.keys():
             unmapped[role].append(plain(name))

@@ -5,11 +5,11 @@ its row security is forced. The Tenant's role becomes the owner of every table a
 and the roles that are mapped to the same one share their policies.
 """
 
-import shlex
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from hooks.core.text import command, statement
 from hooks.plugin.data import privileges, readers
 from hooks.plugin.data.entries import DATABASE_OWNER, NAME, PUBLIC, Entry, summary
 
@@ -126,7 +126,8 @@ def assess(
 
 def option(old: str, new: str) -> str:
     """Return the option that maps a role, for a shell."""
-    return f"--role {shlex.quote(f'{old}={new}')}"
+    mapping = f"{old}={new}"
+    return command(t"--role {mapping}")
 
 
 def _tables(kept: Sequence[Entry]) -> dict[str, _Table]:
@@ -239,7 +240,7 @@ def _advise_forcing(forced: Collection[str], kept: Sequence[Entry]) -> Iterator[
         return
     tables = (each for each in kept if each.id in forced)
     names = filter(None, (each.find(rf"CREATE [A-Z ]*TABLE ({NAME}\.{NAME})") for each in tables))
-    statements = [f"ALTER TABLE {each[1]} FORCE ROW LEVEL SECURITY" for each in names]
+    statements = [statement(t"ALTER TABLE {each[1]:q} FORCE ROW LEVEL SECURITY") for each in names]
     statements += (s for e in kept if e.kind == "MATERIALIZED VIEW DATA" for s in e.statements)
     yield (
         "Forced row security keeps the policies in effect. But it also binds the application's"

@@ -8,6 +8,7 @@ has no special attributes. Two roles matter here, and in an import they often di
 """
 
 from collections.abc import Iterator
+from string.templatelib import Template
 
 from hooks.account.facts import AccountFacts
 from hooks.account.role.gates import describe_memberships
@@ -16,7 +17,7 @@ from hooks.clients.postgres.databases.adoption import Owner
 from hooks.core import advice
 from hooks.core.instance_options import ALLOWABLE, ALLOWED_ATTRIBUTES, LIMIT_EXCEPTIONS
 from hooks.core.names import IDENTIFIER
-from hooks.core.text import quote
+from hooks.core.text import statement
 from hooks.tenant.adopt.model import RECREATE_TENANT, Findings, Plan
 
 
@@ -68,7 +69,7 @@ def _restore_owner(facts: AccountFacts) -> str:
     database = facts.spec.database
     if facts.server.role is None:
         return "the role does not exist: restore it, or drop the database as well"
-    transfer = f"ALTER DATABASE {quote(database)} OWNER TO {quote(name)}"
+    transfer = statement(t"ALTER DATABASE {database:i} OWNER TO {name:i}")
     return f"database {database!r} is not owned by role {name!r}: run {transfer}"
 
 
@@ -82,10 +83,10 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
     database = facts.spec.database
     exists = facts.server.role is not None
     problem = f"database {database!r} is owned by {owner.name!r}, not by role {name!r}"
-    create = [] if exists else [f"CREATE ROLE {quote(name)}"]
-    create.append(f"GRANT {quote(name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION")
+    create = [] if exists else [statement(t"CREATE ROLE {name:i}")]
+    create.append(statement(t"GRANT {name:i} TO {facts.server.admin_role:i} WITH ADMIN OPTION"))
     if owner.is_administrator:
-        statements = (*create, *_hand_over(database, owner, quote(name)))
+        statements = (*create, *_hand_over(database, owner, t"{name:i}"))
         risk = f"{advice.HAND_OVER_RISK} (see {advice.HAND_OVER})"
         yield (
             f"{problem}. It is safest to restore a dump of it into a new Tenant. In an import,"
@@ -109,18 +110,22 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
 
 def _replace_owner(facts: AccountFacts, owner: Owner, create: list[str]) -> str:
     """Advise renaming an owner that is a group, or else making it a member of the login role."""
-    old = quote(owner.name)
-    new = quote(facts.spec.role)
+    old = owner.name
+    new = facts.spec.role
     database = facts.spec.database
     if not owner.can_login:
-        defaults = (f"ALTER {each} SET role = {new}" for each in sorted(owner.default_role_of))
-        rename = _transaction(database, f"ALTER ROLE {old} RENAME TO {new}", *defaults)
-        return f"Check pg_hba.conf for the old name, then {rename}"
+        defaults = (
+            statement(t"ALTER {each:q} SET role = {new:i}")
+            for each in sorted(owner.default_role_of)
+        )
+        rename = statement(t"ALTER ROLE {old:i} RENAME TO {new:i}")
+        transaction = _transaction(database, rename, *defaults)
+        return f"Check pg_hba.conf for the old name, then {transaction}"
     statements = (
         *create,
-        f"GRANT {new} TO {old}",
-        f"REASSIGN OWNED BY {old} TO {new}",
-        f"ALTER ROLE {old} IN DATABASE {quote(database)} SET role = {new}",
+        statement(t"GRANT {new:i} TO {old:i}"),
+        statement(t"REASSIGN OWNED BY {old:i} TO {new:i}"),
+        statement(t"ALTER ROLE {old:i} IN DATABASE {database:i} SET role = {new:i}"),
     )
     return (
         "Its clients can keep their username as members of a new owner, which you then import with"
@@ -128,13 +133,14 @@ def _replace_owner(facts: AccountFacts, owner: Owner, create: list[str]) -> str:
     )
 
 
-def _hand_over(database: str, owner: Owner, new_owner_sql: str) -> tuple[str, ...]:
+def _hand_over(database: str, owner: Owner, new_owner: Template) -> tuple[str, ...]:
     """Return the statements that change a database's owner, and keep the previous one's access."""
-    old = quote(owner.name)
+    old = owner.name
     return (
-        f"ALTER DATABASE {quote(database)} OWNER TO {new_owner_sql}",
-        f"GRANT ALL ON DATABASE {quote(database)} TO {old}",
-        f"GRANT ALL ON SCHEMA public TO {old}",  # since PostgreSQL 15, it follows the database
+        statement(t"ALTER DATABASE {database:i} OWNER TO {new_owner:q}"),
+        statement(t"GRANT ALL ON DATABASE {database:i} TO {old:i}"),
+        # Since PostgreSQL 15, this schema follows the database.
+        statement(t"GRANT ALL ON SCHEMA public TO {old:i}"),
     )
 
 
@@ -144,14 +150,16 @@ def _transaction(database: str, *statements: str, risk: str = "") -> str:
 
 def _missing_admin_privileges(facts: AccountFacts, draft: Plan, owner: Owner) -> Iterator[str]:
     if not owner.is_grantable:
+        grant = statement(t"GRANT {owner.name:i} TO {facts.server.admin_role:i} WITH ADMIN OPTION")
         yield (
             f"the admin role lacks ADMIN OPTION on role {owner.name!r}: have a superuser run"
-            f" GRANT {quote(owner.name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION"
+            f" {grant}"
         )
     if not owner.is_alterable and draft.has_step("credential", "moved"):
+        alter = statement(t"ALTER ROLE {owner.name:i} NOREPLICATION")
         yield (
             "on this server, the admin role cannot set the password of a role with REPLICATION:"
-            f" have a superuser run ALTER ROLE {quote(owner.name)} NOREPLICATION"
+            f" have a superuser run {alter}"
         )
 
 
@@ -161,9 +169,10 @@ def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
     identity = facts.spec.identity
     yield from _other_databases(owner)
     for member in sorted(owner.managed_members):
+        revoke = statement(t"REVOKE {owner.name:i} FROM {member:i}")
         yield (
             f"the managed role {member!r} must not be a member of {subject}: have a superuser run"
-            f" REVOKE {quote(owner.name)} FROM {quote(member)}"
+            f" {revoke}"
         )
     limit = facts.instance.options.limit_for(identity.namespace, identity.name)
     if limit is not None and 0 <= limit <= owner.connections:
@@ -179,7 +188,7 @@ def _other_databases(owner: Owner) -> Iterator[str]:
             f"role {owner.name!r} also owns {other!r}, but a Tenant's role owns one database. Both"
             " applications will still share one credential, so a new password, rotation or"
             " deletionPolicy Delete affects both. To change the owner and keep the access,"
-            f" {_transaction(other, *_hand_over(other, owner, 'CURRENT_USER'))}"
+            f" {_transaction(other, *_hand_over(other, owner, t'CURRENT_USER'))}"
         )
 
 
@@ -187,7 +196,7 @@ def _role_problems(facts: AccountFacts, name: str, role: Role | None) -> Iterato
     if role is None:
         return
     subject = f"role {name!r}"
-    alter = f"ALTER ROLE {quote(name)}"
+    alter = statement(t"ALTER ROLE {name:i}")
     for attribute in sorted(role.attributes - facts.instance.options.allowed_attributes(name)):
         who = "as the admin role" if attribute.startswith("CREATE") else "have a superuser"
         fix = f"if the application does not need it, {who} run {alter} NO{attribute}"
@@ -213,7 +222,8 @@ def _database_problems(name: str, database: Database) -> Iterator[str]:
         (database.is_template, "IS_TEMPLATE", "true", "false"),
     ):
         if is_set:
+            alter = statement(t"ALTER DATABASE {name:i} {setting:q} {wanted:q}")
             yield (
                 f"database {name!r} has {setting} {value}: have its owner or a superuser run"
-                f" ALTER DATABASE {quote(name)} {setting} {wanted}"
+                f" {alter}"
             )

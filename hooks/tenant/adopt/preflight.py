@@ -14,7 +14,7 @@ from hooks.clients.postgres.databases.extensions import manual_install
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
 from hooks.core.messages import sentences
-from hooks.core.text import quote
+from hooks.core.text import statement
 from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
 from hooks.tenant.adopt.model import RECREATE_TENANT, Findings, Plan, another_owner
@@ -143,10 +143,11 @@ def _check_supplied_password(name: str, challenge: Challenge, findings: Findings
     """Yield why the password from --password-stdin was not verified for this role."""
     probe = findings.probe
     if findings.owner and not findings.owner.can_login:
+        enable = statement(t"ALTER ROLE {name:i} LOGIN")
         yield (
             f"role {name!r} is NOLOGIN, so its password cannot be verified: only if it has none,"
             " use --apply imported,credential without --password-stdin; otherwise have a superuser"
-            f" run ALTER ROLE {quote(name)} LOGIN"
+            f" run {enable}"
         )
     elif challenge.method == "md5":
         yield _md5_problem(name)
@@ -166,7 +167,7 @@ def _md5_problem(name: str) -> str:
 
 
 def _scram_fix(name: str) -> str:
-    command = f"SET password_encryption = 'scram-sha-256'; \\password {name}"
+    command = statement(t"SET password_encryption = 'scram-sha-256'; \\password {name:q}")
     return (
         "set the password again, and afterwards update any pooler that stores its hash. In psql,"
         f" run {command}"

@@ -181,6 +181,8 @@ def error_of(action: Callable[[], object]) -> EffectError | None:
     return race(action)[0]
 
 
+AWKWARD = "% %s %(a)s {0} {x} \" ' \\ $1"
+"""The special characters of SQL, of psycopg's placeholders and of templates."""
 PASSWORD = "correct horse"
 WRONG_PASSWORD = Refused(
     "PostgreSQL",
