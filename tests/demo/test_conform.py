@@ -6,6 +6,7 @@ import pytest
 
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.sandbox import Sandbox, started
+from hooks_demo.selection import Consent
 from hooks_demo.session import Demo
 from hooks_demo.shipped import ROOT, controllers
 from metalocal.conform.lifecycle import Setup
@@ -39,7 +40,7 @@ def test_hooks_pass_conformance_checks(tmp_path: Path) -> None:
         assert sandbox.druids.simulator is not None
         sandbox.druids.simulator.behaviour.seconds = sandbox.druids.secured.behaviour.seconds = 0
         files = Files(tuple(ROOT / "samples" / f"{name}.yaml" for name in SAMPLES))
-        session = Demo.of(sandbox, files).session
+        session = Demo.of(sandbox, files, consent=Consent.GIVEN).session
         refused = session.apply()
         assert refused == {}
         setup = Setup(

@@ -54,7 +54,7 @@ def files(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def demo(files: Path) -> Iterator[Demo]:
-    command = [sys.executable, "-m", "hooks", "demo", str(files)]
+    command = [sys.executable, "-m", "hooks", "demo", "--run-init-sql", str(files)]
     with subprocess.Popen(
         command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as process:
@@ -126,7 +126,7 @@ data:
 @pytest.mark.exhaustive
 def test_v1_cluster_with_users_becomes_ready_beside_objects_of_gitops_tools(tmp_path, capsys):
     (tmp_path / "cluster.yaml").write_text(PUBLISHED)
-    code = main(["demo", "--once", str(tmp_path)])
+    code = main(["demo", "--once", "--run-init-sql", str(tmp_path)])
     assert code == 0, capsys.readouterr().out
 
 
