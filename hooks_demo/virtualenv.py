@@ -63,7 +63,8 @@ def main(path: Path) -> int:
     candidates = (sys.executable, f"python{PYTHON_VERSION}")
     python: str | Path | None = next(filter(_is_supported, candidates), None)
     if python is None and sys.version_info < _OLDEST_FOR_DOWNLOAD:
-        sys.stderr.write("Python 3.10 or later is needed; set PYTHON=/path/to/python3\n")
+        problem = f"Python 3.10 or later is needed to fetch Python {PYTHON_VERSION}"
+        sys.stderr.write(f"{problem}; set PYTHON=/path/to/python3\n")
         return 1
     if python is None:
         print(f"Getting Python {PYTHON_VERSION} from conda-forge", flush=True)  # noqa: T201  for make

@@ -3,14 +3,15 @@
 import sys
 from collections.abc import Sequence
 
+from hooks.shared import demo_extra
+
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command line, and return its exit code."""
     try:
         from metalocal import cli  # noqa: PLC0415  to report a missing dependency
     except ModuleNotFoundError as error:
-        fix = "with Python 3.14, run pip install '.[demo]' or pipx install --force '.[demo]'"
-        sys.stderr.write(f"metalocal: {error}: in a checkout of database-hooks, {fix}\n")
+        sys.stderr.write(f"metalocal: {demo_extra.describe_missing(error)}\n")
         return 2
     return cli.main(argv)
 

@@ -4,12 +4,14 @@ import shutil
 
 import pytest
 
+from hooks.shipped import FOLDERS
 from hooks_demo.requirements import pinned
 from hooks_demo.servers.programs import programs
 from hooks_demo.virtualenv import PYTHON_VERSION
 from metalocal.processes import free_port
 from tests.e2e.package.virtualenv import run
 from tests.support.server.process import ROOT
+from tests.support.tables import rows
 from tests.support.tools.programs import PYTHON
 
 PROBE = "import sys, cel_expr_python; print('%d.%d' % sys.version_info[:2])"
@@ -86,4 +88,50 @@ def test_plugin_installs_without_the_demo_extra(python, tmp_path):
     for command in ("kubectl-hooks", "hooks"):
         assert run(tmp_path / "bin" / command, "--version", cwd=tmp_path).startswith("database-")
     refusal = run(tmp_path / "bin/hooks", "demo", cwd=tmp_path, code=2)
-    assert "with Python 3.14" in refusal
+    assert "and Python 3.14" in refusal
+
+
+@pytest.fixture
+def shell(python, tmp_path):
+    """Return a function that runs a script in a copy of the package's files.
+
+    A virtual environment of Python 3.15 is active, and pipx has its own directories.
+    """
+    source = tmp_path / "checkout"
+    for folder in ("hooks", "hooks_demo", "metalocal", *FOLDERS):
+        shutil.copytree(ROOT / folder, source / folder)
+    for file in ("pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy(ROOT / file, source)
+    run(python, "-m", "venv", "active", cwd=tmp_path)
+    (tmp_path / "bin").mkdir()
+    write_shim(tmp_path, PYTHON)
+    variables = [
+        f"PATH={tmp_path}/active/bin:{tmp_path}/bin:/usr/bin:/bin",
+        f"PIPX_HOME={tmp_path}/pipx",
+        f"PIPX_BIN_DIR={tmp_path}/bin",
+        f"PIPX_MAN_DIR={tmp_path}/man",
+    ]
+    return lambda script, code=0: run("env", *variables, "sh", "-c", script, cwd=source, code=code)
+
+
+@pytest.mark.variants("release")
+@rows(
+    ("installation", "program"),
+    {
+        "pip": ("pip install --no-compile '.[demo]'", "python3.14"),
+        "pipx": ("pip install pipx && pipx install '.[demo]'", "pipx"),
+        "pipx with only the plugin": ("pip install pipx && pipx install .", "pipx"),
+    },
+)
+def test_commands_that_validate_print_how_to_get_a_supported_python(installation, program, shell):
+    commands = [
+        "metalocal check metalocal/example",
+        "hooks customize tenant --local samples/postgresqltenant-minimal.yaml",
+    ]
+    shell(installation)
+    for command in (*commands, "hooks demo --once", "hooks test .", "hooks serve --local"):
+        refusal = shell(command, code=2)
+        assert "and Python 3.14" in refusal
+    (advice,) = (line for line in refusal.splitlines() if line.split()[0] == program)
+    output = shell(" && ".join([advice, *commands]))
+    assert "checked: 3, problems: 0" in output

@@ -57,4 +57,5 @@ def test_python_is_downloaded_into_an_empty_cache_and_trusts_the_system_cas(chec
 def test_too_old_python_gets_one_message(checkout):
     output = run("make", "demo", cwd=checkout, code=2)
     message, _of_make = output.splitlines()
-    assert message == "Python 3.10 or later is needed; set PYTHON=/path/to/python3"
+    problem = "Python 3.10 or later is needed to fetch Python 3.14"
+    assert message == f"{problem}; set PYTHON=/path/to/python3"

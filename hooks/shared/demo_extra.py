@@ -1,0 +1,26 @@
+"""How to install the `demo` extra, which the local commands and metalocal need."""
+
+import sys
+
+_NEWEST = (3, 14)
+"""The newest Python for which pyproject.toml installs cel-expr-python."""
+
+
+def describe_missing(error: ModuleNotFoundError) -> str:
+    """Return the error, followed by alternative commands that install the extra, one per line."""
+    with_pip = "pip install '.[demo]'"
+    with_pipx = "pipx install --force '.[demo]'"
+    problem = "This command needs the extra 'demo'"
+    if sys.version_info[:2] > _NEWEST:
+        version = ".".join(map(str, _NEWEST))
+        problem += f" and Python {version}, because cel-expr-python has no wheel for a newer one"
+        venv = f".venv-{version}"
+        with_pip = f"python{version} -m venv {venv} && . {venv}/bin/activate && {with_pip}"
+        # With --force, pipx ignores --python.
+        with_pipx += f" && pipx reinstall --python python{version} database-hooks"
+    return (
+        f"{error}. {problem}. In a checkout of database-hooks, run one of these:\n"
+        f"  {with_pip}\n"
+        f"  {with_pipx}\n"
+        "  make venv && . .venv/bin/activate  # also fetches Python, if needed"
+    )
