@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from hooks.commands.kinds import GROUP, LOGIN, TENANT
+from hooks.commands.kinds import LOGIN, POSTGRESQL, TENANT
 from hooks.core import report
 from hooks.core.conditions import READY
 from hooks.shared import manifests
@@ -34,5 +34,5 @@ def is_outdated(manifest: Manifest) -> bool:
         return True
     # Some failures leave a request unanswered, and only the PostgreSQL kinds answer at all.
     is_ready = manifests.condition(manifest, READY).get("status") == "True"
-    answers = str(manifest.get("apiVersion")).startswith(f"{GROUP}/")
+    answers = any(manifest.get("kind") == kind.name for kind in POSTGRESQL)
     return is_ready and answers and report.acknowledge_sync_request(status, manifest) != status

@@ -36,7 +36,7 @@ def was_provisioned(obj: Manifest) -> bool:
         is_deleting_role = status.get("phase") == "Deleting" and "loginRole" in status
         has_progressed = status.get("phase") not in _NOTHING_CREATED or objects.is_ready(obj)
         return has_progressed or is_deleting_role or "databaseOID" in status
-    return obj["kind"] == INGESTION and bool(_submitted_run(obj))
+    return bool(_submitted_run(obj))
 
 
 def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool) -> Manifest:
@@ -51,19 +51,9 @@ def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool
     }
     if run := _submitted_run(obj):
         return _submit(environment, new, run)
-    # The status has the values that were applied. The spec may have been edited since.
     status = obj.get("status") or {}
-    applied = {TENANT: ("database", "loginRole"), LOGIN: ("loginRole", "access")}
-    new["spec"] |= {key: status[key] for key in applied.get(obj["kind"], ()) if status.get(key)}
-    if "grants" in obj["spec"] and new["spec"]["access"] != "Custom":
-        del new["spec"]["grants"]
-    elif "grants" not in obj["spec"] and status.get("access") == "Custom":
-        new["spec"]["access"] = "ReadOnly"  # the previous list is not recorded
-    if secret_name := lookup(status, "credential", "secretRef", "name"):
-        new["spec"].setdefault("credential", {})["secretName"] = secret_name
-    if token := status.get(HANDLED_ROTATE_NOW):
-        # A registry that lacks it counts as restored, and the call would revoke again.
-        new["status"] = {HANDLED_ROTATE_NOW: token}
+    if obj["kind"] in (TENANT, LOGIN):
+        _restore_applied_values(new, status)
     if has_history:
         _remove_invalid_annotations(new)
         _state_tables(new)
@@ -73,9 +63,25 @@ def provision(environment: LocalEnvironment, obj: Manifest, *, has_history: bool
         # Only the server can tell that a value such as a time zone is invalid.
         del result["metadata"]["annotations"][_ROLE_SETTINGS]
         result = _converge(environment, result)
-    if "databaseOID" in status:
+    if obj["kind"] == TENANT and "databaseOID" in status:
         result = _omit_what_this_machine_lacks(environment, result)
     return result
+
+
+def _restore_applied_values(account: Manifest, status: Manifest) -> None:
+    """Give an account the values of its status, because the spec may have been edited since."""
+    spec = account["spec"]
+    applied = {TENANT: ("database", "loginRole"), LOGIN: ("loginRole", "access")}
+    spec |= {key: status[key] for key in applied[account["kind"]] if status.get(key)}
+    if "grants" in spec and spec["access"] != "Custom":
+        del spec["grants"]
+    elif "grants" not in spec and status.get("access") == "Custom":
+        spec["access"] = "ReadOnly"  # the previous list is not recorded
+    if secret_name := lookup(status, "credential", "secretRef", "name"):
+        spec.setdefault("credential", {})["secretName"] = secret_name
+    if token := status.get(HANDLED_ROTATE_NOW):
+        # A registry that lacks it counts as restored, and the call would revoke again.
+        account["status"] = {HANDLED_ROTATE_NOW: token}
 
 
 def _state_tables(obj: Manifest) -> None:
@@ -130,6 +136,8 @@ def _converge(environment: LocalEnvironment, obj: Manifest) -> Manifest:
 
 def _submitted_run(obj: Manifest) -> Manifest:
     """Return the latest entry of status.history that Druid accepted; empty if there is none."""
+    if obj["kind"] != INGESTION:
+        return {}
     runs = lookup(obj, "status", "history") or ()
     return next((run for run in runs if run.get("state") in _IN_DRUID), {})
 
