@@ -9,6 +9,8 @@ import pytest
 from hooks.__main__ import main
 from hooks.plugin.__main__ import main as plugin
 from metalocal import cli as metalocal
+from tests.support import history
+from tests.support.docs import changelog
 from tests.support.docs.pages import (
     DOCS,
     ROOT,
@@ -17,6 +19,7 @@ from tests.support.docs.pages import (
     label,
     links,
     pages,
+    text,
 )
 
 _PATH = re.compile(r"(?<![\w./$:~-])([\w.-]+)((?:/[\w./*-]*\w)?)")
@@ -76,6 +79,14 @@ def test_each_release_has_the_same_headings() -> None:
     found = re.findall(r"^(#{2,3}) (.*)", (ROOT / "CHANGELOG.md").read_text(), re.M)
     outline = "".join(title if level == "###" else "|" for level, title in found)
     assert re.fullmatch(r"(\|(Upgrade steps)?(Added)?(Changed)?(Fixed)?(Security)?)+", outline)
+
+
+def test_steps_of_each_release_are_in_the_phases_that_the_upgrade_page_names() -> None:
+    page = text(DOCS / "operate/upgrade.md")
+    for release in changelog.releases_after(history.OLDEST):
+        phases = re.findall(r"^#### (.*)", release, re.M)
+        assert phases == [each for each in changelog.PHASES if each in phases]
+    assert tuple(re.findall(r'under "([^"]+)"', page)) == changelog.PHASES
 
 
 @pytest.mark.parametrize("page", [each for each in pages() if each.stem != "CHANGELOG"], ids=label)

@@ -11,12 +11,13 @@ from tests.e2e.apiserver import ingestions, init_sql_objects
 from tests.e2e.faults.accounts import TEAM, change_passwords, controller, create_accounts
 from tests.support import history
 from tests.support.cluster.tenants import login
-from tests.support.docs.pages import ROOT, commands
+from tests.support.docs import changelog
+from tests.support.docs.pages import ROOT
 
 
-def follow(operation, title):
-    """Run the commands of a part of the changelog's steps, and return the lines that they print."""
-    blocks = commands(title, ROOT / "CHANGELOG.md")
+def follow(operation, phase, commit):
+    """Run the commands of a phase for each release after a commit; return the printed lines."""
+    blocks = changelog.commands_of(phase, commit)
     # A grep that finds nothing exits with 1.
     script = "".join(blocks).replace("| grep IdConflict", "| { grep IdConflict || true; }")
     return [
@@ -46,6 +47,8 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
     admin.apply(init_sql_objects.kinds(managed=False))
     admin.await_crds()
     namespace = f"druid-{commit}"
+    is_previous = commit == history.PREVIOUS  # the later steps have no commands
+    is_oldest = commit == history.OLDEST
     with ExitStack() as stack:
         with controller(cluster, tmp_path) as operation:
             accounts = create_accounts(operation)
@@ -66,18 +69,19 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                 "labels": {f"{PREFIX}init-sql": "composite"},
             }
             admin.apply(labelled)
-            assert set(implicit) <= set(follow(operation, "Security first"))
+            secured = follow(operation, "Security first", commit)
+            assert is_previous or set(implicit) <= set(secured)
         before = [each.values() for each in accounts]
         submitted = [each.id for each in druid.submissions]
-        if commit == history.OLDEST:  # the sample is a schedule, which gets failOnEmptyInsert
+        if is_oldest:  # the sample is a schedule, which gets failOnEmptyInsert
             submitted.append(submitted[-1])
         accounts[0].annotate(f"{PREFIX}rotate-now=mistake")
-        listed = follow(operation, "Before the upgrade")
-        assert [line for line in listed if line.startswith("PostgreSQL")] == [
-            f"PostgreSQLTenant {TEAM} {accounts[0].target[1]} mistake"
-        ]
-        for name in (supervisor, "labelled"):
-            assert any(line.startswith(f"{namespace} {name} ") for line in listed)
+        listed = follow(operation, "Before the upgrade", commit)
+        mistake = f"PostgreSQLTenant {TEAM} {accounts[0].target[1]} mistake"
+        names = {line.split()[1] for line in listed if line.startswith(f"{namespace} ")}
+        assert [line for line in listed if line.startswith("PostgreSQL")] == [mistake] * is_oldest
+        assert ("labelled" in names) == is_oldest
+        assert (supervisor in names) == (not is_previous)
         accounts[0].annotate(f"{PREFIX}rotate-now-")
 
         for source in (ROOT, tmp_path, ROOT):
@@ -89,6 +93,7 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                 operation.trigger_sync("druidin", supervisor, namespace)
                 assert [each.id for each in druid.submissions] == submitted
                 if source == ROOT:
-                    after = follow(operation, "After the upgrade")
-                    assert f"{namespace}/{supervisor} Ready=True: the spec is valid" in after
-                    assert follow(operation, "For a rollback") == []
+                    after = follow(operation, "After the upgrade", commit)
+                    ready = f"{namespace}/{supervisor} Ready=True: the spec is valid"
+                    assert is_previous or ready in after
+                    assert follow(operation, "For a rollback", commit) == []

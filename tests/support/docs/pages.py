@@ -111,7 +111,11 @@ def anchors(page: Path) -> list[str]:
 @cache
 def section(page: Path, title: str) -> str:
     """Return a page from a heading to the next of the same or a higher level."""
-    source = text(page)
+    return part_of(text(page), title)
+
+
+def part_of(source: str, title: str) -> str:
+    """Return the first section with this heading in a part of a page."""
     start = re.search(rf"^(#+) {re.escape(title)}$", source, re.M)
     assert start is not None, title
     rest = source[start.end() :]
