@@ -164,7 +164,7 @@ def test_evaluation_stops_at_first_unmet_gate(facts: LoginFacts, gate: str, reas
         "another access": (OWN, "ReadWrite"),
         "granted in a previous database": (replace(OWN, rights_in=7), "ReadOnly"),
         "an interrupted change": (
-            replace(OWN, access=None, rotation=Rotation(applied=AppliedSpec("ReadOnly"))),
+            replace(OWN, access=None, rotation=Rotation(applied=AppliedSpec(digest="ReadOnly"))),
             "ReadOnly",
         ),
         "privileges without LOGIN": (replace(OWN, was_enabled=False), "ReadOnly"),

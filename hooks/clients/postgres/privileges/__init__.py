@@ -1,8 +1,8 @@
 """Read, plan and change the privileges of a login.
 
 `access` is what the spec allows, `catalog` reads what the login has, `plan` compares the two, and
-`owner` runs the plan. `transactions` finds the open transactions that the plan does not reach, and
-`applied` is the registry's record of the result. `catalog` sends up to two statements:
+`owner` runs the plan. `holders` and `transactions` find the open transactions that the plan does
+not reach. `applied` is the registry's record of the result. `catalog` sends up to two statements:
 
 1. `matching` finds the objects that the spec covers, and `objects` returns each ACL with the access
    level that the login should have. Every grant and revocation follows from this statement.

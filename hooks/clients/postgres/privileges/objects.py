@@ -50,18 +50,13 @@ _SCHEMAS = f"""
 _RELATION = """CASE relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v' THEN 'view'
     WHEN 'm' THEN 'materialized view' WHEN 'f' THEN 'foreign table' ELSE '' END"""
 
-# The sequences of a listed table can be read with it.
 _RELATIONS = f"""
-    SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END AS kind, 'object' AS scope,
-        relnamespace AS schema,
+    SELECT {matching.RELATION_KIND} AS kind, 'object' AS scope, relnamespace AS schema,
         relnamespace::regnamespace::text || '.' || quote_ident(relname) AS name, '' AS column_names,
         relowner AS owner, relacl AS acl,
         {_RELATION} AS relation, is_expected,
-        CASE WHEN relkind = 'S' AND level = {NONE} AND oid IN (SELECT oid FROM owned_sequences)
-            THEN {READ_ONLY} ELSE level END AS level,
-        relkind = 'S' AND level < {READ_WRITE} AND oid IN (TABLE used_by_writes)
-            AS is_used_by_writes,
-        false AS is_definer
+        {matching.RELATION_LEVEL} AS level,
+        {matching.IS_USED_BY_WRITES} AS is_used_by_writes, false AS is_definer
     FROM relations
 """
 
