@@ -5,10 +5,11 @@ import json
 import pytest
 
 from hooks.login.grants import KUBECTL_APPLIED
+from hooks.shared import manifests
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.controller import LOGINS
-from tests.support.accounts.privileges import allowed, entry, set_access
+from tests.support.accounts.privileges import allowed, empty_entry, entry, set_access
 from tests.support.builders import merged
 from tests.support.tables import rows
 
@@ -48,6 +49,25 @@ def test_new_login_gets_no_role_until_the_entry_is_explicit(env, has_leftover_pa
 
     set_access(env, [entry("public")])
     assert env.status_of("reader").reason == "Ready"
+
+
+def test_entry_stays_closed_and_warns_after_a_client_has_dropped_its_null(env):
+    env.as_owner("CREATE TABLE pay ()")
+    env.create_ready_login(access="Custom", grants=[empty_entry("public")])
+    applied = {"annotations": {KUBECTL_APPLIED: json.dumps({"spec": NULL})}}
+    env.cluster.load(merged(env.login_manifest(), {"metadata": applied, "spec": OMITTED}))
+    env.settle_login()
+    warning = manifests.condition(env.login_manifest(), "Warning")["message"]
+
+    rewritten = {"annotations": {KUBECTL_APPLIED: json.dumps({"spec": OMITTED})}}
+    env.cluster.replace(merged(env.login_manifest(), {"metadata": rewritten}))
+    env.settle_login()
+    assert allowed(env, "TABLE pay") == []
+    assert env.status_of("reader").reason == "Ready"
+    assert manifests.condition(env.login_manifest(), "Warning")["message"] == warning
+
+    set_access(env, [entry("public")])
+    assert allowed(env, "TABLE pay") == ["TABLE pay"]
 
 
 def test_stored_login_is_synced_restored_adopted_and_deleted(env):

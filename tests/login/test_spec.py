@@ -6,7 +6,7 @@ import random
 import pytest
 
 from hooks.clients.postgres.privileges.access import ColumnEntry, Entry, FunctionEntry
-from hooks.login.grants import KUBECTL_APPLIED, MAX_ENTRIES, MAX_NAMES, Implicit
+from hooks.login.grants import KUBECTL_APPLIED, MAX_ENTRIES, MAX_NAMES, Implicit, limit_to_record
 from hooks.login.spec import parse
 from hooks_demo.local import objects
 from tests.support.accounts.privileges import columns, entry, functions
@@ -100,7 +100,7 @@ def annotated(fields, annotation):
 
 NULL = {"schema": "app", "tables": None}
 EMPTY = ((), Implicit(empty=("app",)))
-WHOLE = (None, Implicit(whole=("app",)))
+WHOLE = (None, Implicit(whole=("app",), positions=(0,)))
 
 
 @rows(
@@ -126,6 +126,22 @@ WHOLE = (None, Implicit(whole=("app",)))
 def test_tables_of_an_entry_also_after_local_admission(fields, annotation, expected):
     found = annotated(fields, annotation)
     assert resolved(found) == resolved(objects.admit(objects.new_cluster(NOW), found)) == expected
+
+
+@rows(
+    ("recorded", "expected"),
+    {
+        "the whole schema": (entry("app", access="ReadWrite"), WHOLE),
+        "a lower level": (entry("app"), EMPTY),
+        "some tables": (entry("app", "t", access="ReadWrite"), EMPTY),
+        "another schema": (entry("other", access="ReadWrite"), EMPTY),
+    },
+)
+def test_omission_covers_its_schema_only_if_the_record_does(recorded, expected):
+    spec = parse(annotated({"access": "ReadWrite"}, None), CONFIG)
+    record = parse(login(spec=custom(recorded)), CONFIG).access
+    access, implicit = limit_to_record(spec.access, spec.implicit, record)
+    assert (access.entries[0].tables, implicit) == expected
 
 
 def test_null_is_kept_by_an_update_in_the_simulated_api_server():
