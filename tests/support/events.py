@@ -16,12 +16,15 @@ class RecordedEvents:
 
     def __init__(self):
         self.pending = []
+        self.details = {}
+        """What only the log would have, of the last Event with each reason."""
         self._seen = set()
 
     def __call__(self, subject, event):
         key = (manifests.uid(subject), event.reason, event.occurrence)
         if not (event.occurrence and key in self._seen):
             self.pending.append(RecordedEvent(manifests.name(subject), event.reason, event.message))
+        self.details[event.reason] = event.details
         self._seen.add(key)
 
     def take(self):
