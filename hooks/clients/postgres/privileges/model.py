@@ -173,6 +173,7 @@ class Privileges:
         granted_functions: the routines that spec.functionGrants could list, and whose ACL names
             the role. It has one more than `catalog.MAX_GRANTED_FUNCTIONS` if it is incomplete.
         large_object_owners: the login's roles, including its slots, that own a large object.
+        is_owner_locked_out: a revocation has closed the owner. Only messages depend on it.
     """
 
     role: str
@@ -186,6 +187,7 @@ class Privileges:
     needs: tuple[Need, ...] | EffectError = ()
     granted_functions: tuple[FunctionName, ...] = ()
     large_object_owners: tuple[str, ...] = ()
+    is_owner_locked_out: bool = False
 
     def for_messages(self, admin_role: str) -> Privileges:
         """Return a copy with a placeholder for the admin role. Its statements cannot be run."""
