@@ -15,6 +15,7 @@ pytestmark = pytest.mark.servers
 @pytest.mark.parametrize(
     "line",
     [
+        "hooks why --unknown",
         "hooks.plugin why --unknown",
         "hooks batch why --option=--unknown",
         "metalocal check --unknown",
