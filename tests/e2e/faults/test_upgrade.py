@@ -40,6 +40,19 @@ def create_logins_without_tables(operation, tenant):
     return expected
 
 
+def assert_listed_before_the_upgrade(operation, commit, account, namespace, supervisor):
+    """A user gets the listings of the later releases, and no others."""
+    is_oldest = commit == history.OLDEST
+    account.annotate(f"{PREFIX}rotate-now=mistake")
+    listed = follow(operation, "Before the upgrade", commit)
+    mistake = f"PostgreSQLTenant {TEAM} {account.target[1]} mistake"
+    names = {line.split()[1] for line in listed if line.startswith(f"{namespace} ")}
+    assert [line for line in listed if line.startswith("PostgreSQL")] == [mistake] * is_oldest
+    assert ("labelled" in names) == is_oldest
+    assert (supervisor in names) == (commit != history.PREVIOUS)
+    account.annotate(f"{PREFIX}rotate-now-")
+
+
 @pytest.mark.parametrize("commit", history.UPGRADED)
 def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
     admin = cluster.administrator
@@ -48,7 +61,6 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
     admin.await_crds()
     namespace = f"druid-{commit}"
     is_previous = commit == history.PREVIOUS  # the later steps have no commands
-    is_oldest = commit == history.OLDEST
     with ExitStack() as stack:
         with controller(cluster, tmp_path) as operation:
             accounts = create_accounts(operation)
@@ -73,16 +85,9 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
             assert is_previous or set(implicit) <= set(secured)
         before = [each.values() for each in accounts]
         submitted = [each.id for each in druid.submissions]
-        if is_oldest:  # the sample is a schedule, which gets failOnEmptyInsert
+        if commit == history.OLDEST:  # the sample is a schedule, which gets failOnEmptyInsert
             submitted.append(submitted[-1])
-        accounts[0].annotate(f"{PREFIX}rotate-now=mistake")
-        listed = follow(operation, "Before the upgrade", commit)
-        mistake = f"PostgreSQLTenant {TEAM} {accounts[0].target[1]} mistake"
-        names = {line.split()[1] for line in listed if line.startswith(f"{namespace} ")}
-        assert [line for line in listed if line.startswith("PostgreSQL")] == [mistake] * is_oldest
-        assert ("labelled" in names) == is_oldest
-        assert (supervisor in names) == (not is_previous)
-        accounts[0].annotate(f"{PREFIX}rotate-now-")
+        assert_listed_before_the_upgrade(operation, commit, accounts[0], namespace, supervisor)
 
         for source in (ROOT, tmp_path, ROOT):
             with controller(cluster, source) as operation:
