@@ -2,11 +2,12 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from string.templatelib import Template
 from typing import Literal, NamedTuple
 
 from hooks.clients.postgres.privileges.access import Access
 from hooks.core.errors import EffectError
-from hooks.core.text import hide_admin, quote
+from hooks.core.text import hide_admin, quote, statement
 
 FIRST_USER_OID = 16384
 
@@ -91,14 +92,15 @@ class ObjectGroup:
 
     def grant(self, privileges: Iterable[str], name: str, role: str) -> str:
         """Return the GRANT statement for the named objects of this group."""
-        return f"{self._statement('GRANT', privileges, name)} TO {quote(role)}"
+        return statement(t"{self._beginning('GRANT', privileges, name):q} TO {role:i}")
 
     def revoke(
         self, privileges: Iterable[str], name: str, role: str | None, *, option_only: bool = False
     ) -> str:
         """Return the REVOKE statement. It cascades, or passing a privilege on would prevent it."""
         verb = "REVOKE GRANT OPTION FOR" if option_only else "REVOKE"
-        return f"{self._statement(verb, privileges, name)} FROM {quote_grantee(role)} CASCADE"
+        beginning = self._beginning(verb, privileges, name)
+        return statement(t"{beginning:q} FROM {quote_grantee(role):q} CASCADE")
 
     def listed(self, privileges: Iterable[str]) -> str:
         """Return privileges as GRANT lists them."""
@@ -110,12 +112,13 @@ class ObjectGroup:
         grants = tuple(grant.for_messages(admin_role) for grant in self.grants)
         return replace(self, owner=hide_admin(self.owner, admin_role), grants=grants)
 
-    def _statement(self, verb: str, privileges: Iterable[str], name: str) -> str:
-        action = f"{verb} {self.listed(privileges)} ON {self.kind}"
+    def _beginning(self, verb: str, privileges: Iterable[str], name: str) -> Template:
+        """Return a statement up to its grantee. The server has quoted `name`."""
+        action = t"{verb:q} {self.listed(privileges):q} ON {self.kind:q}"
         if self.scope == "object":
-            return f"{action} {name}"
-        schema = f" IN SCHEMA {name}" if self.scope == "schema default" else ""
-        return f"ALTER DEFAULT PRIVILEGES FOR ROLE {quote(self.owner)}{schema} {action}S"
+            return t"{action:q} {name:q}"
+        schema = t" IN SCHEMA {name:q}" if self.scope == "schema default" else t""
+        return t"ALTER DEFAULT PRIVILEGES FOR ROLE {self.owner:i}{schema:q} {action:q}S"
 
 
 class FunctionName(NamedTuple):
@@ -203,7 +206,7 @@ class Privileges:
 
     def reopen(self, group: ObjectGroup) -> str:
         """Return the statement with which the database owner regains the group's closed schema."""
-        return f"GRANT USAGE ON SCHEMA {group.closed_schema} TO {quote(self.owner)}"
+        return statement(t"GRANT USAGE ON SCHEMA {group.closed_schema:q} TO {self.owner:i}")
 
     def revoker(self, group: ObjectGroup, grant: Grant) -> str:
         """Return the role whose REVOKE removes a grant: only its grantor's has an effect."""
