@@ -16,10 +16,10 @@ FORBIDDEN = {
     "another resource": ("hooks.new.hooks", "hooks.tenant.spec"),
     "an outer layer": ("hooks.new.hooks", "hooks.wiring"),
     "an I/O library": ("hooks.new.hooks", "psycopg"),
-    "by another resource": ("hooks.login.spec", "hooks.new.hooks"),
-    "by an inner layer": ("hooks.core.text", "hooks.new.hooks"),
-    "by the HTTP server": ("hooks.serving.app", "hooks.new.hooks"),
-    "by the plugin": ("hooks.plugin.why", "hooks.new.hooks"),
+    "by another resource": ("hooks.login.spec", "hooks.new.spec"),
+    "by an inner layer": ("hooks.core.text", "hooks.new.spec"),
+    "by the HTTP server": ("hooks.serving.app", "hooks.new.spec"),
+    "by the plugin": ("hooks.plugin.why", "hooks.new.spec"),
 }
 ALLOWED = [
     ("hooks.new.hooks", "hooks.core.contract"),
@@ -34,7 +34,8 @@ def lint(directory, imports):
     for package in ("hooks", "hooks_demo", "metalocal"):
         shutil.copytree(ROOT / package, directory / package, ignore=shutil.ignore_patterns("*.pyc"))
     (directory / "hooks/new").mkdir()
-    (directory / "hooks/new/__init__.py").touch()
+    for name in ("__init__.py", "spec.py"):
+        (directory / "hooks/new" / name).touch()
     for importer, imported in imports:
         with (directory / f"{importer.replace('.', '/')}.py").open("a") as file:
             file.write(f"import {imported}\n")
