@@ -156,7 +156,9 @@ def test_demo_once_waits_for_an_unavailable_dependency(monkeypatch, reason, code
     session = SimpleNamespace(
         files=SimpleNamespace(changed=lambda: False), complete=True, refused={}
     )
-    demo = SimpleNamespace(session=session, observe=lambda: next(seen), logins=lambda _: [])
+    demo = SimpleNamespace(
+        session=session, observe=lambda: next(seen), logins=lambda _: [], awaiting_consent=[]
+    )
     view = ui.View(demo, Console(file=io.StringIO()))
     exit_code = view.watch(threading.Event(), once=True)
     assert exit_code == code
