@@ -3,15 +3,19 @@
 import json
 import random
 import re
+import shlex
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import yaml
 
 from hooks.plugin.check import cluster, hook_requests, metacontroller, network, pod, selectors
 from hooks.plugin.check.cluster import Workload
 from hooks.plugin.check.external_secrets import EXTERNAL_SECRETS
 from hooks.plugin.check.metacontroller import METACONTROLLER
 from hooks.plugin.check.prerequisites import Needs
+from hooks.plugin.kubectl import Kubectl
+from tests.support.builders import merged
 from tests.support.docs.pages import ROOT
 from tests.support.tables import rows
 
@@ -258,3 +262,21 @@ def test_crd_of_metacontroller_must_keep_the_token(schema, states):
 def test_controller_must_send_a_token(webhook, others, lacks_token):
     controller = {"spec": {"hooks": {"sync": {"webhook": webhook}}, **others}}
     assert hook_requests.lacks_token(controller) is lacks_token
+
+
+@pytest.mark.parametrize(
+    "path", sorted(ROOT.glob("metacontroller/**/*controller-*.yaml")), ids=lambda path: path.stem
+)
+def test_missing_token_is_repaired_by_a_patch_that_restores_the_shipped_controller(path):
+    """A deletion would make Metacontroller release the objects that wait for their cleanup."""
+    shipped = yaml.safe_load(path.read_text())
+    pruned = yaml.safe_load(path.read_text())
+    for hook in pruned["spec"]["hooks"].values():
+        del hook["webhook"]["authorization"], hook["webhook"]["caBundle"]
+    deployment = workload("database-hooks", "database-hooks")
+
+    (result,) = hook_requests.check(Kubectl(), deployment, [deployment], [pruned])
+
+    (advised,) = (shlex.split(each)[1:] for each in result.fix if each.startswith("run "))
+    assert advised[:2] == ["kubectl", "patch"]
+    assert merged(pruned, json.loads(advised[-1])) == shipped
