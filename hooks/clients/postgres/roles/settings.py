@@ -77,7 +77,7 @@ class RoleSettings:
             "limit": _MAX_BYTES,
             "table": self._table.identifier.as_string(),
         }
-        ((entries, can_record),) = self._connection.rows(_CURRENT, values)
+        ((entries, can_record),) = self._table.read(_CURRENT, values)
         current = dict(parse_setting(entry.decode(errors="replace")) for entry in entries)
         fixes = {pair: self._refusal(*pair) for pair in sorted(pairs.difference(current.items()))}
         refused = {pair: fix for pair, fix in fixes.items() if fix}
