@@ -19,7 +19,7 @@ def describe_missing(error: ModuleNotFoundError) -> str:
         # With --force, pipx ignores --python.
         with_pipx += f" && pipx reinstall --python python{version} database-hooks"
     return (
-        f"{error}. {problem}. In a checkout of database-hooks, run one of these:\n"
+        f"{error}. {problem}. In a checkout of database-hooks, use one of these commands:\n"
         f"  {with_pip}\n"
         f"  {with_pipx}\n"
         "  make venv && . .venv/bin/activate  # also fetches Python, if needed"

@@ -24,13 +24,17 @@ def spellings(node, variables):
     match node:
         case ast.Constant(value=str(text)):
             return [text]
-        case ast.JoinedStr(values=parts):
+        case ast.JoinedStr(values=parts) | ast.TemplateStr(values=parts):
             texts = [""]
             for part in parts:
                 known = variables if texts[0].lower().endswith("run ") else {}
                 texts = [start + end for start in texts for end in spellings(part, known)]
             return texts
-        case ast.FormattedValue(value=value):
+        case (
+            ast.FormattedValue(value=value)
+            | ast.Interpolation(value=value)
+            | ast.Call(func=ast.Name(id="statement" | "command"), args=[value])
+        ):
             return spellings(value, variables)
         case ast.IfExp(body=first, orelse=second):
             return spellings(first, variables) + spellings(second, variables)
@@ -41,7 +45,7 @@ def spellings(node, variables):
 
 def strings(node, variables):
     """Yield the strings below a node, except docstrings."""
-    if isinstance(node, ast.Constant | ast.JoinedStr):
+    if isinstance(node, ast.Constant | ast.JoinedStr | ast.TemplateStr):
         yield from spellings(node, variables)
     elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
         for child in ast.iter_child_nodes(node):
