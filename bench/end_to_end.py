@@ -100,7 +100,7 @@ def _run(cluster: Installation, authority: Authority, variant: Variant, count: i
     ):
         burst = team_delays.burst(cluster, log, server, count)
         alone = team_delays.alone(cluster, log)
-        with_logins = team_delays.with_logins(cluster, 5)
+        with_logins = team_delays.with_logins(cluster, log, 5)
         hung = team_delays.beside_hung_server(cluster, log, server, count)
     with running_controllers(cluster, variant) as log:
         behind = team_delays.behind_stuck_tenants(cluster, log, stuck)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from bench.cluster import application, create, create_ready, tenants
 from bench.usage import Figures, Usage, await_quiet
+from hooks.shared.manifests import Manifest
 from hooks_demo.samples import LocalServer, localized
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.cluster.installation import NAMESPACE, Installation
@@ -16,7 +17,7 @@ from tests.support.server.process import children_of
 
 OTHER_TEAM, OTHER_INSTANCE = "team-b", "other"
 _SECONDS = "seconds for a new Tenant"
-_SAMPLES_ALONE = 15
+_SAMPLES_ALONE, _SAMPLES_WITH_LOGINS = 15, 5
 """One sample varies by far more than the tenth that a comparison should show."""
 
 
@@ -33,16 +34,23 @@ def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) 
 
 def alone(cluster: Installation, log: Path) -> Figures:
     """Create Tenants one at a time while nothing else happens, and take the median."""
-    samples = []
-    for _ in range(_SAMPLES_ALONE):
+    seconds = _median(cluster, log, [tenants(1) for _ in range(_SAMPLES_ALONE)])
+    return {"milliseconds for a new Tenant": 1000 * seconds}
+
+
+def with_logins(cluster: Installation, log: Path, count: int) -> Figures:
+    """Create each Tenant together with its logins, which share a lock, and take the median."""
+    applications = [application(count) for _ in range(_SAMPLES_WITH_LOGINS)]
+    return {_SECONDS: _median(cluster, log, applications)}
+
+
+def _median(cluster: Installation, log: Path, samples: list[list[Manifest]]) -> float:
+    """Create one list of objects at a time, and return the median seconds until it is Ready."""
+    seconds = []
+    for objects in samples:
         await_quiet(log)
-        samples.append(create_ready(cluster, tenants(1)))
-    return {"milliseconds for a new Tenant": 1000 * statistics.median(samples)}
-
-
-def with_logins(cluster: Installation, count: int) -> Figures:
-    """Create one Tenant together with its logins, which share a lock."""
-    return {_SECONDS: create_ready(cluster, application(count))}
+        seconds.append(create_ready(cluster, objects))
+    return statistics.median(seconds)
 
 
 def beside_hung_server(
