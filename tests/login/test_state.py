@@ -41,6 +41,7 @@ def state_of(found, access, privileges):
     return classify(found, recorded_access(found, access, privileges), access, OWN.rights_in)
 
 
+TOO_MANY = replace(CLEAN, granted_functions=(FunctionName("app", "f"),) * 201)
 ADOPTED = replace(row("ReadOnly"), rights_in=None)
 UNMIGRATED = replace(row("Custom"), is_migrated=False)
 
@@ -67,6 +68,8 @@ UNMIGRATED = replace(row("Custom"), is_migrated=False)
         "a reverted narrowing": (row("Custom", LONG, is_withdrawing=True), LONG, CLEAN, UNRECORDED),
         "first functions, as granted": (row("Custom", SHORT), CALLS, may_call("f"), UNRECORDED),
         "first functions, but others": (row("Custom", SHORT), CALLS, may_call("g"), WITHDRAWING),
+        "first functions without a read": (row("Custom", SHORT), CALLS, None, WITHDRAWING),
+        "first functions, but too many": (row("Custom", SHORT), CALLS, TOO_MANY, WITHDRAWING),
         "an adoption": (ADOPTED, READ_ONLY, EXCESS, CHANGING),
         "an adoption of a writer": (ADOPTED, READ_ONLY, WIDER_DEFAULTS, WITHDRAWING),
         "0.11.1, unedited": (row("Custom", digest=SHORT.digest), SHORT, EXCESS, UNRECORDED),
