@@ -1,10 +1,10 @@
 """etcd, the API server, the controllers and the scheduler."""
 
 import signal
-import ssl
-import urllib.request
 from collections.abc import Mapping
 from pathlib import Path
+
+import requests
 
 from metalocal.processes import Process, free_port
 from tests.e2e.node.identities import Identities
@@ -95,6 +95,4 @@ def _client_flags(kubeconfig: Path) -> dict[str, object]:
 
 
 def _ready(ca: Path) -> bool:
-    context = ssl.create_default_context(cafile=str(ca))
-    with urllib.request.urlopen(f"{API}/readyz", timeout=5, context=context) as response:  # noqa: S310  https
-        return bool(response.status == 200)
+    return requests.get(f"{API}/readyz", timeout=5, verify=str(ca)).ok
