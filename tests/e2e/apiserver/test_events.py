@@ -28,7 +28,7 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     assert shown in " ".join(described.split())
 
     role = found["status"]["loginRole"]
-    syncs = shared.syncs(name)
+    syncs = shared.syncs(found)
     shared.installation.postgres.sql(f"ALTER ROLE {role} NOLOGIN")
     explained = run_why("pgtenant", f"team-a/{name}", shared.pod.environment)
     assert "NOLOGIN" in explained.output
@@ -53,7 +53,7 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     adoption = run_adopt(shared, found, "--apply", "refill")
     assert adoption.code == 0
     recorded = reasons(shared, found)
-    if shared.syncs(name) > syncs:  # the controller itself may have seen one of the two faults
+    if shared.syncs(found) > syncs:  # the controller itself may have seen one of the two faults
         recorded = [reason for reason in recorded if reason != "NotReady"]
     assert recorded == ["Adopted", "DatabaseCreated"]
 

@@ -53,10 +53,11 @@ class Operation:
         """Return an object."""
         return self.administrator.get(f"{kind}/{name}", "-n", namespace)
 
-    def syncs(self, name: str) -> int:
+    def syncs(self, found: Manifest) -> int:
         """Return how many sync requests the controller has handled for an object."""
         calls = records(self.pod.log, '"hook"')
-        return sum(call.get("name") == name and call.get("hook") == "sync" for call in calls)
+        uid = found["metadata"]["uid"]
+        return sum(call.get("uid") == uid and call.get("hook") == "sync" for call in calls)
 
     def status_writes(self) -> int:
         """Return the number of status updates of the PostgreSQL kinds, including no-ops."""
@@ -71,10 +72,11 @@ class Operation:
 
     def trigger_sync(self, kind: str, name: str, namespace: str = "default") -> None:
         """Trigger a sync with an annotation that the status does not repeat, and wait for it."""
-        before = self.syncs(name)
+        found = self.get(kind, name, namespace)
+        before = self.syncs(found)
         args = (kind, name, "-n", namespace, f"resync={next(_sync_counter)}", "--overwrite")
         self.administrator.kubectl("annotate", *args)
-        until(lambda: self.syncs(name) > before)
+        until(lambda: self.syncs(found) > before)
 
     def await_ready(self, kind: str, name: str, namespace: str = "default") -> Manifest:
         """Wait for Ready with `kubectl wait`, and return the object."""
