@@ -77,7 +77,7 @@ class AccountKind:
         noun, asset: what messages call an object, and what is provisioned for it.
         label: the key of the label that names the object on its ExternalSecret and Secret.
         accounts: selects the kind's rows and roles in an admin session.
-        probe: logs in with the account's credentials, and reads what the kind needs.
+        probe: logs in with the account's credentials, and reads what the kind needs for its row.
     """
 
     resource: Resource
@@ -85,8 +85,8 @@ class AccountKind:
     asset: str
     label: str
     accounts: Callable[[Admin], Accounts[Rows]]
-    probe: Callable[[Postgres, Endpoint, Credentials], SessionInfo] = (
-        lambda postgres, endpoint, stored: postgres.log_in(endpoint, stored)
+    probe: Callable[[Postgres, Endpoint, Credentials, Row], SessionInfo] = (
+        lambda postgres, endpoint, stored, _row: postgres.log_in(endpoint, stored)
     )
 
 

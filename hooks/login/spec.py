@@ -23,12 +23,13 @@ from hooks.account.spec import (
     reference_problems,
     reserved_role_problems,
 )
-from hooks.clients import LOGINS, Access, Row
+from hooks.clients import LOGINS, Access, Credentials, Endpoint, Postgres, Row, SessionInfo
 from hooks.core import messages
 from hooks.core.errors import Remedy
 from hooks.core.options import option
 from hooks.login import grants
 from hooks.login.grants import AccessModel, Implicit
+from hooks.login.state import stored_access
 from hooks.shared.manifests import Manifest
 
 LOGIN = AccountKind(
@@ -74,9 +75,18 @@ class LoginSpec:
     @property
     def kind(self) -> AccountKind:
         """LOGIN, with a probe that compares the role's privileges with this spec."""
-        return replace(
-            LOGIN, probe=lambda postgres, to, login: postgres.log_in(to, login, access=self.access)
-        )
+        return replace(LOGIN, probe=self._probe)
+
+    def _probe(self, postgres: Postgres, to: Endpoint, login: Credentials, row: Row) -> SessionInfo:
+        return postgres.log_in(to, login, access=self.limited_to(row).access)
+
+    def limited_to(self, row: Row | None) -> LoginSpec:
+        """Keep an entry with neither tables nor allTables from getting more than it has had."""
+        recorded = stored_access(row) if row else None
+        if recorded is None or not self.implicit.whole:
+            return self
+        access, implicit = grants.limit_to_record(self.access, self.implicit, recorded)
+        return replace(self, access=access, implicit=implicit)
 
     def account(self, tenant_row: Row) -> AccountSpec:
         """Return the account in the Tenant's database."""

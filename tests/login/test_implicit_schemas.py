@@ -70,6 +70,16 @@ def test_entry_stays_closed_and_warns_after_a_client_has_dropped_its_null(env):
     assert allowed(env, "TABLE pay") == ["TABLE pay"]
 
 
+def test_closed_entry_needs_no_connection_of_the_owner(env):
+    env.create_ready_login(access="Custom", grants=[empty_entry("public")])
+    env.cluster.load(merged(env.login_manifest(), {"spec": OMITTED}))
+    env.settle_login()
+    env.as_superuser(f"ALTER ROLE {env.name} CONNECTION LIMIT 0")
+    env.restart()
+    env.sync_login()
+    assert env.status_of("reader").reason == "Ready"
+
+
 def test_stored_login_is_synced_restored_adopted_and_deleted(env):
     env.as_owner("CREATE TABLE pay ()")
     env.create_ready_login(access="Custom", grants=[entry("public")])

@@ -84,7 +84,8 @@ def _log_in(
     if used is None or not is_enabled or not connectable:
         return UNREAD
     endpoint = replace(facts.instance.endpoint, database=row.database)
-    return read_or_error(lambda: session.kind.probe(session.services.postgres, endpoint, used))
+    postgres = session.services.postgres
+    return read_or_error(lambda: session.kind.probe(postgres, endpoint, used, row))
 
 
 def _log_in_as_client(
