@@ -60,7 +60,7 @@ def test_owner_of_a_needed_function_is_named_unless_it_is_the_admin_role(owner, 
         "view v",
         "views",
         is_system=False,
-        routine=ObjectGroup("ROUTINE", ("s.f()",), owner, frozenset()),
+        routine=ObjectGroup("ROUTINE", {"s.f()": 1}, owner, frozenset()),
         columns=None,
     )
     found = Privileges("reader", "db", "owner", Access.everywhere("ReadOnly"), (), needs=(need,))

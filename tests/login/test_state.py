@@ -23,7 +23,7 @@ CALLS = spec(
 ).access
 
 CLEAN = Privileges(OWN.role, OWN.database, "owner", SHORT, ())
-INSERT = ObjectGroup("TABLE", ("t",), "owner", frozenset(), (Grant("INSERT", OWN.role, "owner"),))
+INSERT = ObjectGroup("TABLE", {"t": 1}, "owner", frozenset(), (Grant("INSERT", OWN.role, "owner"),))
 EXCESS = replace(CLEAN, groups=(INSERT,))
 WIDER_DEFAULTS = replace(CLEAN, groups=(replace(INSERT, scope="default"),))
 

@@ -14,16 +14,16 @@ SELECT = Grant("SELECT", "reader", "owner")
 INSERT = Grant("INSERT", "reader", "owner")
 GRANTABLE = replace(SELECT, is_grantable=True)
 
-TABLE = ObjectGroup("TABLE", ("app.t",), "owner", frozenset({"SELECT"}))
+TABLE = ObjectGroup("TABLE", {"app.t": 1}, "owner", frozenset({"SELECT"}))
 WRITABLE = replace(TABLE, grants=(SELECT, INSERT))
 UNLISTED = replace(TABLE, included=frozenset(), grants=(SELECT,))
 COLUMN = replace(TABLE, column="id")
-TYPE = ObjectGroup("TYPE", ("app.mood",), "owner", None, (Grant("USAGE", "reader", "owner"),))
+TYPE = ObjectGroup("TYPE", {"app.mood": 2}, "owner", None, (Grant("USAGE", "reader", "owner"),))
 ROUTINE = ObjectGroup(
-    "ROUTINE", ("app.f()",), "owner", frozenset(), (Grant("EXECUTE", "reader", "owner"),)
+    "ROUTINE", {"app.f()": 3}, "owner", frozenset(), (Grant("EXECUTE", "reader", "owner"),)
 )
 DEFAULT = replace(WRITABLE, scope="default")
-SCHEMA_DEFAULT = replace(TABLE, scope="schema default", names=("app",), grants=(SELECT,))
+SCHEMA_DEFAULT = replace(TABLE, scope="schema default", oids={"app": 4}, grants=(SELECT,))
 
 ALTER_DEFAULT = 'ALTER DEFAULT PRIVILEGES FOR ROLE "owner"'
 FROM = 'FROM "reader" CASCADE'
@@ -144,7 +144,7 @@ def test_reader_loses_what_excess_default_privileges_grant_and_nothing_else(grou
     {
         "listed": (COLUMN, '; GRANT SELECT (id) ON TABLE app.t TO "reader"'),
         "unlisted": (replace(COLUMN, is_expected=False), ""),
-        "of-another-table": (replace(COLUMN, names=("app.other",)), ""),
+        "of-another-table": (replace(COLUMN, oids={"app.other": 5}), ""),
         "of-another-owner": (replace(COLUMN, is_managed=False), ""),
     },
 )

@@ -1,7 +1,7 @@
 """The privileges that the catalog shows, beside those that the login should have."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from string.templatelib import Template
 from typing import Literal, NamedTuple
 
@@ -53,8 +53,8 @@ class ObjectGroup:
 
     Attributes:
         kind: the keyword that GRANT uses, such as TABLE.
-        names: the names of the first few objects, quoted and qualified. For default privileges,
-            these are the names of their schemas.
+        oids: the OIDs of the first few objects, by their quoted and qualified names. For default
+            privileges, these objects are their schemas.
         included: what the login's access allows on them; None for a kind that no level covers.
         scope: whether the ACL is that of existing objects, or a default for future ones.
         column: the quoted and comma-separated names, if the ACL is that of columns.
@@ -71,7 +71,7 @@ class ObjectGroup:
     """
 
     kind: str
-    names: tuple[str, ...]
+    oids: Mapping[str, int] = field(hash=False)
     owner: str
     included: frozenset[str] | None
     grants: tuple[Grant, ...] = ()
@@ -84,6 +84,11 @@ class ObjectGroup:
     is_managed: bool = True
     is_owned: bool = False
     closed_schema: str | None = None
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names of those objects, sorted."""
+        return tuple(self.oids)
 
     @property
     def is_lockable(self) -> bool:

@@ -109,7 +109,7 @@ _COLUMNS = """(
 
 _ROUTINE = f"""
     SELECT proname, has_function_privilege(login, p.oid, 'EXECUTE') AS is_granted, is_visible,
-        json_build_object('names', ARRAY[p.oid::regprocedure::text],
+        json_build_object('oids', json_build_object(p.oid::regprocedure::text, p.oid::int8),
             'owner', pg_get_userbyid(proowner), 'grants', {GRANTS},
             'is_definer', {routines.IS_DEFINER}, 'is_visible', is_visible,
             'is_managed', has_schema_privilege(datdba, pronamespace, 'USAGE')
@@ -186,9 +186,8 @@ def read(
 
 def _need(fields: dict[str, Any]) -> Need:
     if routine := fields.pop("routine"):
-        names = tuple(routine.pop("names"))
         grants = tuple(Grant(*each) for each in routine.pop("grants"))
-        routine = ObjectGroup("ROUTINE", names, included=frozenset(), grants=grants, **routine)
+        routine = ObjectGroup("ROUTINE", included=frozenset(), grants=grants, **routine)
     arrays: dict[str, Any] = {
         key: tuple(value) for key, value in fields.items() if isinstance(value, list)
     }

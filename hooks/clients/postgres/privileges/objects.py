@@ -5,6 +5,7 @@ of the SELECTs below, so each of them has these columns in this order:
 
     kind, scope              as in `ObjectGroup`
     schema                   the OID of the schema that contains the object, if any
+    oid                      identifies the object in its catalog, also after a rename
     name, column_names       as GRANT needs them
     owner, acl               from the catalog
     relation, is_expected as in `ObjectGroup`
@@ -23,7 +24,7 @@ from hooks.clients.postgres.privileges.model import GRANTS
 
 _DATABASE = """
     SELECT 'DATABASE' AS kind, 'object' AS scope, NULL::oid AS schema,
-        quote_ident(datname) AS name, '' AS column_names,
+        oid, quote_ident(datname) AS name, '' AS column_names,
         datdba AS owner, coalesce(datacl, acldefault('d', datdba)) AS acl,
         '' AS relation, true AS is_expected,
         %(highest)s::int AS level,
@@ -34,7 +35,7 @@ _DATABASE = """
 # A listed schema gets USAGE, whatever is listed in it.
 _SCHEMAS = f"""
     SELECT 'SCHEMA' AS kind, 'object' AS scope, NULL AS schema,
-        quote_ident(nspname) AS name, '' AS column_names,
+        oid, quote_ident(nspname) AS name, '' AS column_names,
         nspowner AS owner, nspacl AS acl,
         '' AS relation,
         key IS NOT NULL OR pg_has_role((SELECT datdba FROM db), nspowner, 'USAGE')
@@ -51,7 +52,7 @@ _RELATION = """CASE relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v'
     WHEN 'm' THEN 'materialized view' WHEN 'f' THEN 'foreign table' ELSE '' END"""
 
 _RELATIONS = f"""
-    SELECT {matching.RELATION_KIND} AS kind, 'object' AS scope, relnamespace AS schema,
+    SELECT {matching.RELATION_KIND} AS kind, 'object' AS scope, relnamespace AS schema, oid,
         relnamespace::regnamespace::text || '.' || quote_ident(relname) AS name, '' AS column_names,
         relowner AS owner, relacl AS acl,
         {_RELATION} AS relation, is_expected,
@@ -63,7 +64,7 @@ _RELATIONS = f"""
 # Columns may have what their table may have. Listed ones need a grant only if that is nothing.
 _COLUMNS = f"""
     SELECT 'TABLE' AS kind, 'object' AS scope, relnamespace AS schema,
-        attrelid::regclass::text AS name,
+        attrelid AS oid, attrelid::regclass::text AS name,
         array_to_string(ARRAY(SELECT unnest(names) AS name ORDER BY name), ', ') AS column_names,
         relowner AS owner, attacl AS acl,
         {_RELATION} AS relation, is_listed AND table_level = {NONE} AS is_expected,
@@ -86,7 +87,7 @@ _DEFAULT_PRIVILEGES = f"""
             ELSE 'LARGE OBJECT' END AS kind,
         CASE defaclnamespace WHEN 0::oid THEN 'default' ELSE 'schema default' END AS scope,
         NULL AS schema,
-        defaclnamespace::regnamespace::text AS name, '' AS column_names,
+        defaclnamespace AS oid, defaclnamespace::regnamespace::text AS name, '' AS column_names,
         defaclrole AS owner, defaclacl AS acl,
         '' AS relation,
         (defaclnamespace = 0::oid OR (level > {NONE}) IS TRUE)
@@ -99,7 +100,7 @@ _DEFAULT_PRIVILEGES = f"""
 # Only a listed routine gets EXECUTE, whatever the level of its schema.
 USER_ROUTINES = f"""
     SELECT 'ROUTINE' AS kind, 'object' AS scope, pronamespace AS schema,
-        oid::regprocedure::text AS name, '' AS column_names,
+        oid, oid::regprocedure::text AS name, '' AS column_names,
         proowner AS owner, acl,
         '' AS relation, is_listed AS is_expected,
         CASE WHEN is_listed THEN {READ_ONLY} ELSE {NONE} END AS level,
@@ -109,34 +110,36 @@ USER_ROUTINES = f"""
 
 # Before a login is dropped, it loses its privileges on these too.
 ALL_OTHER_KINDS = f"""
-    SELECT kind, 'object' AS scope, schema, name, '' AS column_names, owner, acl,
+    SELECT kind, 'object' AS scope, schema, oid, name, '' AS column_names, owner, acl,
         '' AS relation, false AS is_expected,
         {NONE} AS level,
         false AS is_used_by_writes, false AS is_definer
     FROM (
-        SELECT 'ROUTINE', pronamespace, oid::regprocedure::text, proowner, proacl FROM pg_proc
-        UNION ALL SELECT 'TYPE', typnamespace, oid::regtype::text, typowner, typacl FROM pg_type
-        UNION ALL SELECT 'LANGUAGE', NULL, quote_ident(lanname), lanowner, lanacl FROM pg_language
-        UNION ALL SELECT 'LARGE OBJECT', NULL, oid::text, lomowner, lomacl
+        SELECT 'ROUTINE', pronamespace, oid, oid::regprocedure::text, proowner, proacl FROM pg_proc
+        UNION ALL SELECT 'TYPE', typnamespace, oid, oid::regtype::text, typowner, typacl
+            FROM pg_type
+        UNION ALL SELECT 'LANGUAGE', NULL, oid, quote_ident(lanname), lanowner, lanacl
+            FROM pg_language
+        UNION ALL SELECT 'LARGE OBJECT', NULL, oid, oid::text, lomowner, lomacl
             FROM pg_largeobject_metadata
-        UNION ALL SELECT 'FOREIGN SERVER', NULL, quote_ident(srvname), srvowner, srvacl
+        UNION ALL SELECT 'FOREIGN SERVER', NULL, oid, quote_ident(srvname), srvowner, srvacl
             FROM pg_foreign_server
-        UNION ALL SELECT 'FOREIGN DATA WRAPPER', NULL, quote_ident(fdwname), fdwowner, fdwacl
+        UNION ALL SELECT 'FOREIGN DATA WRAPPER', NULL, oid, quote_ident(fdwname), fdwowner, fdwacl
             FROM pg_foreign_data_wrapper
-    ) o (kind, schema, name, owner, acl) WHERE acl IS NOT NULL
+    ) o (kind, schema, oid, name, owner, acl) WHERE acl IS NOT NULL
 """
 
 # A row is an `ObjectGroup`: the objects that differ only in their qualified names.
 _GROUPED = """
     grouped AS (
         SELECT kind, scope, column_names, owner, acl, relation, is_expected, level,
-            is_used_by_writes, is_definer, array_agg(name) AS names,
+            is_used_by_writes, is_definer, array_agg(name) AS names, array_agg(o.oid) AS oids,
             has_schema_privilege(login, schema, 'USAGE') IS NOT FALSE AS is_visible,
             has_schema_privilege(datdba, schema, 'USAGE') IS NOT FALSE AS is_visible_to_owner,
             CASE WHEN NOT has_schema_privilege(datdba, schema, 'USAGE')
                 AND has_schema_privilege(datdba, schema, 'USAGE WITH GRANT OPTION')
                 AND pg_has_role(datdba, owner, 'USAGE') THEN schema END AS closed_schema
-        FROM objects, db
+        FROM objects o, db
         GROUP BY kind, scope, column_names, owner, acl, relation, is_expected, level,
             is_used_by_writes, is_definer, is_visible, is_visible_to_owner, closed_schema
         LIMIT %(groups)s)
@@ -206,7 +209,9 @@ _GROUPS_AS_JSON = f"""
             is_visible_to_owner AND pg_has_role(datdba, owner, 'USAGE') AS is_managed,
             pg_has_role(login, owner, 'MEMBER') AS is_owned,
             closed_schema::regnamespace::text,
-            ARRAY(SELECT unnest(names) AS name ORDER BY name LIMIT %(names)s) AS names,
+            (SELECT json_object_agg(name, oid::int8) FROM (
+                SELECT unnest(names) AS name, unnest(oids) AS oid ORDER BY name LIMIT %(names)s) n
+            ) AS oids,
             {GRANTS} AS grants
         FROM grouped) g
 """
