@@ -1,17 +1,18 @@
 """The changelog's steps, in their order, upgrade each supported release and roll back to it."""
 
 import json
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 
 import pytest
+from psycopg.errors import InsufficientPrivilege
 
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from tests.e2e.apiserver import ingestions, init_sql_objects
-from tests.e2e.faults.accounts import TEAM, change_passwords, controller, create_accounts
+from tests.e2e.faults.accounts import TEAM, Account, change_passwords, controller, create_accounts
 from tests.support import history
 from tests.support.cluster.tenants import login
-from tests.support.docs import changelog
+from tests.support.docs import changelog, writers
 from tests.support.docs.pages import ROOT
 
 
@@ -40,6 +41,57 @@ def create_logins_without_tables(operation, tenant):
     return expected
 
 
+def submit_ingestions(operation, namespace):
+    """Submit a batch and a supervisor, and return the name of the latter."""
+    for name in ("native-batch", "supervisor"):
+        ingestion = ingestions.sample(name)
+        ingestion["metadata"]["namespace"] = namespace
+        ingestions.submitted(operation, ingestion)
+    return manifests.name(ingestion)
+
+
+def create_custom_reader(operation, owner):
+    """Create the writers' table, and a login whose spec only lets it read that."""
+    with writers.connect(owner.values(), operation.installation.postgres.ca_file) as connection:
+        connection.execute(writers.TABLE)
+    grants = [{"schema": "public", "tables": ["writes"]}]
+    manifest = login(owner.found, access="Custom", grants=grants)
+    manifest["metadata"]["name"] += "-custom"
+    operation.administrator.apply(manifest)
+    return Account(operation, operation.await_ready("pglogin", manifests.name(manifest), TEAM))
+
+
+def grant_writes_by_hand(cluster, owner, account):
+    role = account.found["status"]["loginRole"]
+    with writers.connect(owner.values(), cluster.postgres.ca_file) as connection:
+        connection.execute(f'GRANT INSERT ON writes TO "{role}"')
+        connection.execute(f'GRANT USAGE ON writes_id_seq TO "{role}"')
+
+
+@contextmanager
+def writing(cluster, account):
+    """Yield an application that is almost always in a transaction."""
+    writer = writers.Writer(account.values(), cluster.postgres.ca_file, transaction_seconds=1)
+    writer.start()
+    try:
+        writer.await_write()
+        yield writer
+    finally:
+        writer.stop()
+
+
+def assert_no_transaction_is_lost(cluster, application, granted_by_hand):
+    """The manual grant has been revoked, which refuses new transactions but ends none."""
+    application.await_write()
+    application.stop()
+    granted_by_hand.stop()
+    assert application.errors == set()
+    assert granted_by_hand.errors == {InsufficientPrivilege}
+    with writers.connect(application.secret, cluster.postgres.ca_file) as connection:
+        stored = {token for (token,) in connection.execute("SELECT token FROM writes")}
+    assert stored == {*application.acknowledged, *granted_by_hand.acknowledged}
+
+
 def assert_listed_before_the_upgrade(operation, commit, account, namespace, supervisor):
     """A user gets the listings of the later releases, and no others."""
     is_oldest = commit == history.OLDEST
@@ -66,15 +118,13 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
             accounts = create_accounts(operation)
             change_passwords(accounts)
             accounts[0].annotate(f"{PREFIX}rotate-now-")
+            accounts.append(create_custom_reader(operation, accounts[0]))
+            application = stack.enter_context(writing(cluster, accounts[0]))
             implicit = create_logins_without_tables(operation, accounts[0].found)
             druid = stack.enter_context(
                 ingestions.druid(operation, namespace, seconds=0, tls=False)
             )
-            for name in ("native-batch", "supervisor"):
-                ingestion = ingestions.sample(name)
-                ingestion["metadata"]["namespace"] = namespace
-                ingestions.submitted(operation, ingestion)
-            supervisor = manifests.name(ingestion)
+            supervisor = submit_ingestions(operation, namespace)
             labelled = init_sql_objects.postgres_cluster("labelled", managed=False)
             labelled["metadata"] |= {
                 "namespace": namespace,
@@ -88,6 +138,8 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
         if commit == history.OLDEST:  # the sample is a schedule, which gets failOnEmptyInsert
             submitted.append(submitted[-1])
         assert_listed_before_the_upgrade(operation, commit, accounts[0], namespace, supervisor)
+        grant_writes_by_hand(cluster, accounts[0], accounts[-1])
+        granted_by_hand = stack.enter_context(writing(cluster, accounts[-1]))
 
         for source in (ROOT, tmp_path, ROOT):
             with controller(cluster, source) as operation:
@@ -102,3 +154,4 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                     ready = f"{namespace}/{supervisor} Ready=True: the spec is valid"
                     assert is_previous or ready in after
                     assert follow(operation, "For a rollback", commit) == []
+        assert_no_transaction_is_lost(cluster, application, granted_by_hand)

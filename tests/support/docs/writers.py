@@ -2,13 +2,13 @@
 
 import threading
 import uuid
-from contextlib import suppress
 
 import psycopg
 
 from tests.support.server.process import until
 
 TABLE = "CREATE TABLE writes (id serial PRIMARY KEY, token text NOT NULL)"
+_INSERT = "INSERT INTO writes (token) SELECT %s FROM pg_sleep(%s)"
 
 
 class Writer:
@@ -17,11 +17,14 @@ class Writer:
     Attributes:
         secret: the values that it has read.
         acknowledged: the token of each write that has succeeded.
+        errors: the class of each error that it has had.
     """
 
-    def __init__(self, secret, ca_file):
+    def __init__(self, secret, ca_file, *, transaction_seconds=0):
         self.secret = secret
         self.acknowledged = []
+        self.errors = set()
+        self._transaction_seconds = transaction_seconds
         self._ca_file = ca_file
         self._attempts = 0
         self._is_stopping = threading.Event()
@@ -53,16 +56,17 @@ class Writer:
 
     def _run(self):
         while not self._is_stopping.wait(0.05):
-            with suppress(psycopg.Error):
+            try:
                 self._write_with(self.secret)
-                continue
-            self._attempts += 1
+            except psycopg.Error as error:
+                self.errors.add(type(error))
+                self._attempts += 1
 
     def _write_with(self, secret):
         with connect(secret, self._ca_file) as connection:
             while secret == self.secret and not self._is_stopping.wait(0.02):
                 token = uuid.uuid4().hex
-                connection.execute("INSERT INTO writes (token) VALUES (%s)", [token])
+                connection.execute(_INSERT, [token, self._transaction_seconds])
                 self.acknowledged.append(token)
                 self._attempts += 1
 
