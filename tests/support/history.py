@@ -10,12 +10,12 @@ from tests.support.docs.pages import ROOT
 from tests.support.missing import require
 
 ROOT_COMMIT = "cb8b202a8dc8d1762036b5942d4049cd439aff6e"
-PREVIOUS = "82d180a1"
+PREVIOUS = "4f4affa9"
 """The latest release."""
 OLDEST = "458ac60e"
 """The oldest release that upgrades to this one directly."""
-UPGRADED = (PREVIOUS, "f008b548", OLDEST)
-"""Each release that does: 0.11.1, 0.11.0 and 0.10.9."""
+UPGRADED = (PREVIOUS, "82d180a1", "f008b548", OLDEST)
+"""Each release that does: 0.11.2, 0.11.1, 0.11.0 and 0.10.9."""
 
 
 def require_commit(commit: str) -> None:
