@@ -24,7 +24,7 @@ from hooks.shared.parsers import Parser
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
-from tests.support.postgres_versions import NEWEST, RELEASES
+from tests.support.postgres_versions import NEWEST, PACKAGED
 
 _ROWS_PER_MB = 5400
 _FILL = """
@@ -40,7 +40,7 @@ def main() -> None:
     parser.add_argument("megabytes", nargs="*", type=int, default=[100, 1000])
     for megabytes in parser.parse_args().megabytes:
         with tempfile.TemporaryDirectory() as name:
-            directory, version = Path(name), programs(f"postgresql={RELEASES[NEWEST]}")
+            directory, version = Path(name), programs(f"postgresql={PACKAGED[NEWEST]}")
             with PostgresServer.start(directory, Authority(directory), programs=version) as server:
                 _compare(server, directory, megabytes)
 

@@ -10,7 +10,6 @@ from hooks.initsql.explain import diagnose
 from hooks.initsql.spec import FROM
 from hooks.initsql.status import STATE
 from hooks_demo.servers.postgres import PostgresServer
-from hooks_demo.servers.programs import programs
 from tests.support.builders import NOW
 from tests.support.docs.pages import DOCS, rows, section, sql_blocks
 from tests.support.docs.quotes import assert_quoted
@@ -26,7 +25,7 @@ from tests.support.initsql.builders import (
 )
 from tests.support.initsql.container import environment, run_script, trusting_server
 from tests.support.kubernetes import SimulatedApi
-from tests.support.postgres_versions import RELEASES
+from tests.support.postgres.fixtures import programs_of
 from tests.support.server.process import until
 
 PAGE = DOCS / "operate" / "troubleshooting-init-sql.md"
@@ -108,7 +107,7 @@ def test_extension_without_its_preloaded_library_has_that_possible_cause(server,
 def test_dump_of_a_newer_version_is_applied_without_the_setting(server, authority, tmp_path):
     command = [server.programs / "pg_dump", "template1"]
     dump = subprocess.check_output(command, env=environment(server), text=True)
-    with trusting_server(authority, tmp_path, programs(f"postgresql={RELEASES[16]}")) as older:
+    with trusting_server(authority, tmp_path, programs_of(16)) as older:
         state = run_and_sync(older, dump)
         (fix,) = (fix for _errors, fix in rows_for(state) if "`SET`" in fix)
         (line,) = re.findall(r"`(SET .*?)`", fix)

@@ -25,6 +25,9 @@ _MARKERS = ("matrix", "custom")
 
 def pytest_addoption(parser):
     parser.addoption("--matrix", action="store_true", help="run marked tests on each real server")
+    parser.addoption(
+        "--server-version", type=int, help="with --matrix, run only the cases for this PostgreSQL"
+    )
 
 
 def pytest_generate_tests(metafunc):
@@ -48,6 +51,12 @@ def _server(version, *, is_for_release):
     return pytest.param(version, marks=[group, pytest.mark.release] if is_for_release else group)
 
 
+def _versions_of(item):
+    """Return the versions of a case: its `version`, or the pair `versions` of an upgrade."""
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    return parameters.get("versions", [parameters.get("version")])
+
+
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     """Keep the tests of a server together, and otherwise those of a module.
@@ -56,6 +65,10 @@ def pytest_collection_modifyitems(config, items):
     """
     if not config.getoption("matrix"):
         return (yield)
+    if version := config.getoption("server_version"):
+        others = [item for item in items if version not in _versions_of(item)]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if version in _versions_of(item)]
     modules = {item.path: index for index, item in enumerate(items)}
     groups = {item: item.get_closest_marker("xdist_group") for item in items}
     for item in items:
