@@ -6,7 +6,7 @@ import pytest
 
 from hooks.account.secret.external_secret import STALE_REFRESH
 from hooks.commands import why
-from tests.support.accounts.environment import try_sql
+from tests.support.accounts.environment import major_version, try_sql
 from tests.support.accounts.rotation import (
     INTERVAL,
     Account,
@@ -139,6 +139,23 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
     account.reconcile()
     assert account.sql(shown) == [('"$user", public', "7MB")]
     assert account.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user") == [(9,)]
+
+
+@pytest.mark.matrix
+@pytest.mark.parametrize("name", ["local_preload_libraries", "search_path"])
+def test_emptied_list_is_copied_as_it_is(env, name):
+    account = Account(env)
+    if major_version(env) >= 19:
+        account.sql(f"ALTER ROLE CURRENT_USER SET {name} = NULL")
+    else:
+        empty = f"SELECT set_config('{name}', '', false)"
+        account.sql(f"{empty}; ALTER ROLE CURRENT_USER SET {name} FROM CURRENT")
+
+    published = account.start()
+
+    assert published.name == f"{env.name}_a"
+    assert account.sql(f"SHOW {name}") == [("",)]
+    assert account.condition().reason == "OnSchedule"
 
 
 @pytest.mark.exhaustive
