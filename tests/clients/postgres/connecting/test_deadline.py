@@ -128,8 +128,16 @@ def test_blocked_statement_hits_lock_timeout(
 @pytest.mark.exhaustive
 @pytest.mark.matrix(admin="createrole")
 def test_timed_out_create_database_completes_under_lock(
-    env: ServerEnvironment, row: Row, sessions: ExitStack
+    env: ServerEnvironment, row: Row, sessions: ExitStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    close = psycopg.Connection.close
+
+    def cancel_and_close(connection: psycopg.Connection) -> None:  # as after psycopg 3.3
+        if not connection.closed:
+            connection.cancel_safe()
+        close(connection)
+
+    monkeypatch.setattr(psycopg.Connection, "close", cancel_and_close)
     clock = Clock()
     servers = env.bind(Deadline(20, clock=clock))
     admin = sessions.enter_context(servers.administer(env.endpoint, env.login))
