@@ -11,6 +11,7 @@ from hooks.diagnosis import Diagnosis, ExplainedKind, Step, of_decision
 from hooks.ingestion import reasons
 from hooks.initsql import gates
 from hooks.initsql.explain import ENABLED as LABELS
+from hooks.initsql.job import UID
 from hooks.shared.manifests import Manifest
 from hooks.tenant.gates import PROVISIONING_GATES
 from tests.support.builders import EARLIER, NOW, evaluate, facts, instance, login, merged, tenant
@@ -124,6 +125,13 @@ def steps(kind: ExplainedKind, found: Manifest, reason: str, held: str | Remedy)
             "Reconciling",
             "ClusterActive",
             "-n team-a describe postgrescluster hippo",
+        ),
+        (
+            why.CLUSTER,
+            ENABLED,
+            "JobPending",
+            "",
+            f"-n team-a describe jobs,pods -l {UID}={ENABLED['metadata']['uid']} --show-events",
         ),
     ],
 )
