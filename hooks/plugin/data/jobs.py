@@ -20,7 +20,7 @@ printf '%s\n' "$PGHOST:$PGPORT:*:${entry#*:*:*:}" >pgpass || exit
 _CONNECT = r"""
 entry=$(cat pgpass) || exit
 entry=${entry#*:\*:}
-[ ! -s session ] || IFS='|' read -r since options <session
+[ ! -s session ] || IFS='|' read -r since options major <session
 export PGPASSFILE="$PWD/pgpass" PGUSER="${entry%%:*}" PGCONNECT_TIMEOUT=15
 export PGDATABASE="$(cat "$SECRET/database")" PGSSLMODE="$(cat "$SECRET/sslmode")"
 export PGAPPNAME="$0" PGOPTIONS="$options $PGOPTIONS"
@@ -40,13 +40,17 @@ _SESSION = """
 SELECT extract(epoch FROM now()), (
     SELECT format('-c %s=%s', name, set_config(name, '250', false))
     FROM pg_settings WHERE name = 'client_connection_check_interval'
-)"""
+), current_setting('server_version_num')::int / 10000"""
 PROBE = f"""{_WRITE_LOGIN}{_CONNECT}
 pg_isready -q -t 5; code=$?
 PGCONNECT_TIMEOUT=5 psql -wXqAt -c "SET search_path = ''" -c "{_SESSION}" >session
+IFS='|' read -r since options major <session && echo "$major"
 exit $code
 """
-"""Exits as pg_isready does, with psql's error. Records the server's time, and the jobs' options."""
+"""Exits as pg_isready does, with psql's error. Records the server's time, and the jobs' options.
+
+If the login has succeeded, it prints the server's major version.
+"""
 
 # After a rotation, a session starts in a role that may not signal the role that has logged in.
 # SQL can change application_name, so also wait for any statement that could be the job's.

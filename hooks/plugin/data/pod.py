@@ -30,12 +30,14 @@ _STATUS_SECONDS = 5
 
 
 @contextmanager
-def started(kubectl: Kubectl, account: Account, arguments: Namespace) -> Iterator[Workspace]:
+def started(
+    kubectl: Kubectl, account: Account, arguments: Namespace, image: str
+) -> Iterator[Workspace]:
     """Create the Pod, and delete it however the block ends, unless it has unsaved files."""
     # The name is random and known in advance, so the Pod is deleted even if a response is lost.
     name = f"hooks-client-{secrets.token_hex(8)}"
     pod = _Pod(replace(kubectl, is_detached=True), account.reference.namespace, name)
-    wanted = _overridden(kubectl, pod_spec.manifest(account, arguments.image), arguments.overrides)
+    wanted = _overridden(kubectl, pod_spec.manifest(account, image), arguments.overrides)
     with interrupts.raised():
         try:
             progress.stage("Starting a Pod")

@@ -7,7 +7,7 @@ from argparse import Namespace
 from collections.abc import Sequence
 
 from hooks.commands import kinds
-from hooks.plugin.data import account, exports, pod, progress
+from hooks.plugin.data import account, exports, image, pod, progress
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl
 
@@ -27,7 +27,8 @@ _FILE_HINT = (
 def main(kubectl: Kubectl, arguments: Namespace) -> int:
     """Run psql, save the files that it writes, and return its exit code."""
     words = arguments.passed
-    with pod.started(kubectl, account.select(kubectl, arguments, KINDS), arguments) as workspace:
+    selected = account.select(kubectl, arguments, KINDS)
+    with pod.started(kubectl, selected, arguments, image.requested(arguments)) as workspace:
         progress.stage("")
         # With -c, psql gets no terminal, because Ctrl-C there would start the next -c.
         if sys.stdin.isatty() and sys.stdout.isatty() and not any(map(_ACTION.match, words)):

@@ -40,18 +40,24 @@ _LOST_OUTPUT = "output was lost; check which statements have committed before yo
 
 
 class Workspace:
-    """A directory with a shell and PostgreSQL's programs, and PGHOST, PGPORT and SECRET set."""
+    """A directory with a shell and PostgreSQL's programs, and PGHOST, PGPORT and SECRET set.
+
+    Attributes:
+        server_version: the server's major version, if `await_server` could log in.
+    """
 
     def __init__(self, enter: Callable[[Sequence[str]], list[str]]) -> None:
         """`enter` returns the words that precede a command, given options of `kubectl exec`."""
         self.channel = Channel(enter)
+        self.server_version: int | None = None
 
     def await_server(self) -> None:
         """Wait until the server responds, because a new Pod may have no network at first."""
         progress.stage("Connecting")
         for _ in Waiter(_SERVER_SECONDS).polls():
-            result, _output = self.channel.ask(jobs.PROBE, "kubectl-hooks")
+            result, output = self.channel.ask(jobs.PROBE, "kubectl-hooks")
             if result.code not in _NOT_READY:
+                self.server_version = int(output) if output.strip().isdigit() else None
                 return
         raise Failure(
             f"the Pod cannot connect to the server: {result.errors}\nIf the server is up, the"

@@ -4,6 +4,7 @@ import os
 import pty
 import shlex
 import signal
+import sys
 import threading
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,11 +13,13 @@ import pytest
 import yaml
 
 from hooks.plugin.data.pod_spec import CHECK_SECONDS
-from tests.e2e.node.paths import ADDRESS, API_PORT
+from tests.e2e.node import images
+from tests.e2e.node.paths import ADDRESS, API_PORT, ROOT
 from tests.support.cluster.plugin import started
 from tests.support.docs.pages import commands
 from tests.support.postgres.pooler_recipe import Pooler, prepare_server
 from tests.support.postgres.relay import Relay
+from tests.support.postgres_versions import PINNED
 from tests.support.server.process import until
 from tests.support.workspace import exported, read_until
 
@@ -118,6 +121,22 @@ def test_staging_is_refreshed_with_rotation_and_a_pooler(hooks, admin, pooler, p
     assert count == "200000"
     assert port == str(postgres.port)
     assert hooks.secret("shop", "staging-login")["port"] == str(pooler.port)
+
+
+def test_dump_replaces_its_pod_for_a_newer_server(node, admin):
+    """The plugin gets a default image that is older than the node's server."""
+    node.tag(images.POSTGRES, "docker.io/library/postgres:15")
+    plugin = (
+        "import sys, hooks.plugin.arguments; hooks.plugin.arguments.IMAGE_VERSION = 15;"
+        " from hooks.plugin.__main__ import main; sys.exit(main())"
+    )
+    dump = [sys.executable, "-c", plugin, "dump", *ORDERS, "-f", "newer.dump"]
+
+    printed = admin.run_shell(f"PYTHONPATH={ROOT} {shlex.join(dump)} 2>&1")
+
+    assert f"the Pod gets the image docker.io/library/postgres:{PINNED}" in printed
+    assert (admin.checkout / "newer.dump").read_bytes().startswith(b"PGDMP")
+    assert pods(admin) == []
 
 
 @contextmanager

@@ -529,6 +529,9 @@ def test_option_for_a_failed_table_names_the_lost_rows():
     assert advice.endswith(WITHOUT_ROWS)
 
 
+LEGACY_STRINGS = ["standard_conforming_strings", "escape_string_warning"]
+
+
 def test_column_option_of_a_newer_minor_release_advises_another_image():
     statement = "ALTER TABLE ONLY s.t ALTER COLUMN a SET (pg_attver=22161880)"
     error = 'ERROR:  22023: unrecognized parameter "pg_attver"'
@@ -537,6 +540,28 @@ def test_column_option_of_a_newer_minor_release_advises_another_image():
     assert "--image" in advice
     assert "--exclude" not in advice
     assert_quoted(TROUBLESHOOTING, "The target does not know pg_attver", advice)
+
+
+@rows(
+    ("assignment", "parameters", "expected"),
+    {
+        "off before 19": ("standard_conforming_strings TO 'off'", LEGACY_STRINGS, "ALTER "),
+        "off on 19": ("standard_conforming_strings TO 'off'", LEGACY_STRINGS[:1], "write E'...'"),
+        "on on 19": ("standard_conforming_strings TO 'TRUE'", LEGACY_STRINGS[:1], ""),
+        "warning before 19": ("escape_string_warning TO 'off'", LEGACY_STRINGS, "ALTER "),
+        "warning on 19": ("escape_string_warning TO 'off'", LEGACY_STRINGS[:1], ""),
+    },
+)
+def test_setting_is_advised_only_if_the_target_accepts_it(assignment, parameters, expected):
+    losses = of(setting(assignment), parameters=parameters).losses
+    assert [expected in each for each in losses] == ([True] if expected else [])
+    assert ("ALTER " in "".join(losses)) == (expected == "ALTER ")
+
+
+def test_legacy_string_literals_advise_another_dump():
+    error = "ERROR:  0A000: non-standard string literals are not supported"
+    (advice,) = transaction.remedies(of(TABLE), "SET standard_conforming_strings = off", error)
+    assert "dump again" in advice
 
 
 def test_missing_setting_is_documented():

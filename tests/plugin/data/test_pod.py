@@ -38,7 +38,7 @@ def started(tmp_path, monkeypatch):
     def start(fault=""):
         (tmp_path / "kubectl").write_text(f"#!/bin/sh\n{fault}{KUBECTL}")
         (tmp_path / "kubectl").chmod(0o755)
-        return pod.started(Kubectl(), account, Namespace(image="i", overrides=None, timeout=60))
+        return pod.started(Kubectl(), account, Namespace(overrides=None, timeout=60), "i")
 
     return start
 
