@@ -1,12 +1,13 @@
-"""A real pg_upgrade from 15 to 17, where CREATEROLE no longer suffices to alter a role."""
+"""A real pg_upgrade keeps the accounts working."""
 
 import os
 import shutil
 import signal
 import subprocess
 
+import pytest
+
 from hooks_demo.servers.postgres import PostgresServer
-from hooks_demo.servers.programs import programs
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.privileges import (
     IN_SYNC,
@@ -14,8 +15,20 @@ from tests.support.accounts.privileges import (
     attempt,
     follow,
 )
+from tests.support.accounts.rotation import Account
+from tests.support.docs.check_move import CHECK_MOVE
+from tests.support.docs.live import Administrator
+from tests.support.docs.pages import commands
+from tests.support.docs.switch import (
+    assert_writes_only_its_table,
+    create_custom_writer,
+    provision,
+    reasons,
+)
+from tests.support.docs.writers import Applications
+from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres.sqlstates import SUCCEEDED
-from tests.support.postgres_versions import RELEASES
+from tests.support.postgres_versions import LOCAL_UPGRADES, NEWEST, PINNED
 
 
 class UpgradableServer(PostgresServer):
@@ -23,7 +36,7 @@ class UpgradableServer(PostgresServer):
         """Run pg_upgrade, and start the new cluster with the old one's configuration."""
         self._halt(signal.SIGINT)
         old_programs, old_data = self.programs, self._data
-        self.programs = programs(f"postgresql={RELEASES[version]}")
+        self.programs = programs_of(version)
         self._data = self._home / "new"
         self._create_cluster()
         hba = old_data / "pg_hba.conf"
@@ -62,7 +75,8 @@ def create_tenants(env, server):
 
 
 def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_path):
-    old = programs(f"postgresql={RELEASES[15]}")
+    """From 16 on, CREATEROLE no longer suffices to alter a role."""
+    old = programs_of(15)
     with (
         UpgradableServer.start(tmp_path, authority, programs=old) as server,
         TenantEnvironment(server, openbao, authority, tmp_path) as env,
@@ -93,3 +107,40 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
             env.settle()
             assert env.is_deleted(), case
             assert env.resources() == set(), case
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("versions", [(PINNED, NEWEST), *LOCAL_UPGRADES], ids=str)
+def test_upgrade_beside_writers_keeps_rotated_accounts_and_a_custom_login(
+    openbao, authority, tmp_path, versions
+):
+    old_version, new_version = versions
+    with (
+        UpgradableServer.start(tmp_path, authority, programs=programs_of(old_version)) as server,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
+    ):
+        env.make_instance()
+        drill = provision(env)
+        custom = create_custom_writer(env)
+        with Applications(env) as applications:
+            administrator = Administrator(env, applications, tmp_path)
+            administrator.name_server("old.example.internal", server, server.superuser)
+            administrator.placeholders["examples/check-move.sh"] = str(CHECK_MOVE)
+            administrator.placeholders["=MAJOR"] = f"={new_version}"
+            (check,) = commands("Upgrade with pg_upgrade")
+            checked = administrator.run(check)
+
+            server.upgrade(new_version)
+
+            administrator.let_time_pass()
+            applications.assert_no_write_is_lost()
+        administrator.sync()
+        assert checked == "Found nothing that stops the route pg_upgrade.\n"
+        assert reasons(env) == {"Ready"}
+        assert drill.failures() == []
+        assert_writes_only_its_table(custom)
+        for account in (Account(env), custom):
+            previous = account.credentials()
+            revoked = account.annotate(rotate_now="leak")
+            assert account.works(revoked)
+            assert not account.works(previous)

@@ -6,17 +6,18 @@ from functools import partial
 from pathlib import Path
 
 from hooks.shared import manifests
-from hooks_demo.servers.postgres import HBA, Credentials, PostgresServer
+from hooks_demo.servers.postgres import HBA, Credentials, PostgresServer, major_version
 from tests.support.accounts.adoption import SCRAM
 from tests.support.accounts.controller import LOGINS, TENANTS
 from tests.support.accounts.drill import Drill
-from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.docs import advice
 from tests.support.docs.check_move import CHECK_MOVE
 from tests.support.docs.pages import fenced, page_with_heading, section, sql_blocks
 from tests.support.docs.writers import TABLE
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.postgres_versions import PINNED
 from tests.support.server.process import until
 
@@ -110,6 +111,7 @@ class Switch:
         administrator.name_server("new.example.internal", new)
         compared = f"--new-host={new.hostaddr} --new-port={new.port}"
         administrator.placeholders["--new-host=new.example.internal"] = compared
+        administrator.placeholders["=MAJOR"] = f"={major_version(new.programs)}"
         administrator.placeholders[_NEW_ADDRESS] = f'"port":{new.port}'
         administrator.placeholders["examples/check-move.sh"] = str(CHECK_MOVE)
 
@@ -154,6 +156,24 @@ def provision(env):
     drill = Drill(env)
     Account(env).sql(TABLE)
     return drill
+
+
+def create_custom_writer(env):
+    """Return a rotated Custom login that may write only to the applications' table."""
+    grants = [{"schema": "public", "tables": ["writes"], "access": "ReadWrite"}]
+    env.create_ready_login("custom", access="Custom", grants=grants)
+    account = Account(env, "custom")
+    rotated = account.annotate(rotate_every="30d")
+    assert rotated.name == f"{account.role}_a"
+    return account
+
+
+def assert_writes_only_its_table(account):
+    with account.env.session(account.credentials()) as session:
+        written = try_sql(session, "INSERT INTO writes (token) VALUES ('custom')")
+        read = try_sql(session, "TABLE orders")
+    assert written == SUCCEEDED
+    assert read == DENIED
 
 
 def create_tenant(env, suffix):
