@@ -10,6 +10,7 @@ spec:
   instances: 1
   type: rw
   pgbouncer:
+    image: ghcr.io/cloudnative-pg/pgbouncer:1.26.2  # earlier ones do not keep the teams apart
     poolMode: transaction
     parameters:
       default_pool_size: "10"  # below the Instance's connection-limit

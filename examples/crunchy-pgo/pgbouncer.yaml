@@ -5,6 +5,6 @@ spec:
       config:
         global:
           auth_dbname: postgres
-          pool_mode: transaction
+          pool_mode: session  # transaction only with PgBouncer 1.26.2 or later
           default_pool_size: "10"  # below the Instance's connection-limit
           server_idle_timeout: "30"  # an idle session delays a rotation

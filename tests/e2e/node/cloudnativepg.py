@@ -50,6 +50,8 @@ def install(node: Node) -> None:
     """Apply the release's manifest, with the stand-in images."""
     example = yaml.safe_load((ROOT / "examples" / "cloudnativepg" / "cluster.yaml").read_text())
     node.tag(images.OPERATED, example["spec"]["imageName"])
+    pooler = yaml.safe_load((ROOT / "examples" / "cloudnativepg" / "pooler.yaml").read_text())
+    node.tag(images.OPERATED, pooler["spec"]["pgbouncer"]["image"])
     manifest = Path(str(path_from_env("CNPG_MANIFEST"))).read_text()
     objects = list(yaml.load_all(manifest, yaml.CSafeLoader))
     (deployment,) = (each for each in objects if each["kind"] == "Deployment")
@@ -64,7 +66,6 @@ def _localize(container: Manifest) -> None:
     container["args"].remove("--leader-elect")
     variables = {each["name"]: each for each in container["env"]}
     variables["OPERATOR_IMAGE_NAME"]["value"] = _OPERATOR
-    container["env"].append({"name": "PGBOUNCER_IMAGE_NAME", "value": images.OPERATED})
 
 
 class Cluster:

@@ -1,5 +1,6 @@
 """Role settings reach applications through PgBouncer, and do not fail the controller's login."""
 
+import re
 from contextlib import closing
 
 import psycopg
@@ -7,11 +8,15 @@ import pytest
 
 from hooks.clients.postgres.connecting import pooler as pooler_login
 from tests.support.accounts.controller import INSTANCES
+from tests.support.accounts.environment import try_sql
 from tests.support.accounts.role_settings import most_hostile, other_warnings
 from tests.support.accounts.rotation import Account
 from tests.support.docs import timeouts
+from tests.support.docs.pages import DOCS, section, sql_blocks
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
+from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import NEWEST
 
 pytestmark = pytest.mark.matrix
 
@@ -53,6 +58,44 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
     assert shown() == ("app", "Asia/Tokyo")
     pooler.console("RECONNECT")
     assert shown() == ('"$user", public', "Europe/Berlin")
+
+
+@pytest.mark.matrix(since=NEWEST)  # older servers do not report search_path to the pooler
+@pytest.mark.parametrize("title", ["Apply a changed setting", "Disconnect the pooler's clients"])
+def test_advice_applies_a_change_to_a_client_that_was_connected_before(env, pooler, title):
+    query = (
+        "SELECT current_setting('search_path'), current_setting('default_transaction_read_only')"
+    )
+    account = create(env, "{search_path: app, default_transaction_read_only: on}")
+    (block,) = sql_blocks(title)
+
+    with closing(pooler.connect(account.credentials(), env.name)) as earlier:
+        before = earlier.execute(query).fetchone()
+        account.annotate(role_settings="search_path: shop")
+        pooler.console(*block.replace("orders", env.name).splitlines())
+        is_connected = try_sql(earlier, query) == SUCCEEDED
+        # In a rolling restart, the new Pod shares the pool with the old one.
+        with closing(pooler.connect(account.credentials(), env.name)) as restarted:
+            try_sql(earlier, query)
+            after = restarted.execute(query).fetchone()
+
+    assert before == ("app", "on")
+    assert is_connected == (title == "Apply a changed setting")
+    assert after == ("shop", "off")
+
+
+def test_lookups_return_no_row_for_a_role_without_a_password(env):
+    account = create(env, "jit: off")
+    variation = section(DOCS / "reference" / "poolers.md", "Without auth_dbname")
+    (auth_query,) = re.findall("auth_query = (.*)", variation)
+    lookups = [each.replace("$1", "%s") for each in (auth_query, "SELECT pgbouncer.lookup($1)")]
+
+    with_password = [len(env.postgres.sql(each, [account.role])) for each in lookups]
+    env.as_superuser("ALTER ROLE {me} PASSWORD NULL")
+    without = [len(env.postgres.sql(each, [account.role])) for each in lookups]
+
+    assert with_password == [1, 1]
+    assert without == [0, 0]
 
 
 def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, monkeypatch):
