@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 
 from hooks.account.rotation import status as rotation_status
 from hooks.clients import LOGINS, TENANTS, Row, Services
@@ -28,7 +29,9 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
         logins = admin.logins.rows.all_rows()
         sizes = admin.inventory.sizes([each.oid for each in databases])
         slots = admin.inventory.inactive_replication_slots() if tenants else []
-        fixes = leftovers.find(manifests.uid(session.manifest or {}), session)
+        listed = partial(services.kubernetes.list, LOGINS)
+        fixes = leftovers.find(manifests.uid(session.manifest or {}), session, listed)
+        closed = admin.closings.closed_logins()
     rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
     rows = {row.database: row for row in tenants}
     logins_in = _login_entries(logins, rotations, fixes)
@@ -58,6 +61,12 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
         "databases": list(map(entry, databases)),
         "missingDatabases": [
             _missing_entry(row, rotations[row.uid], logins_in[row.database]) for row in missing
+        ],
+        # Their database can be gone, with its row.
+        "closedLogins": [
+            {"name": _name(row), "database": row.database, "role": row.role}
+            for row in logins
+            if row.uid in closed
         ],
     }
 

@@ -1,8 +1,8 @@
 """The actions of an Instance: callable dataclasses without secrets."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
-from hooks.clients import Admin
+from hooks.clients import AccountRoles, Admin, Row
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +50,27 @@ class SetConnectionLimit:
 
     def __call__(self, admin: Admin) -> None:
         admin.limits.set_limit(self.role, self.limit)
+
+
+@dataclass(frozen=True, slots=True)
+class SpareLogin:
+    """Forget the cluster of a deleted login; see deleted_logins.py."""
+
+    row: Row
+
+    def __call__(self, admin: Admin) -> None:
+        admin.closings.spare_login(self.row)
+
+
+@dataclass(frozen=True, slots=True)
+class CloseLogin:
+    """Disable the roles of a deleted login, and end their sessions."""
+
+    row: Row
+    members: AccountRoles = field(repr=False)
+
+    def __call__(self, admin: Admin) -> None:
+        admin.closings.close_login(self.row, self.members)
 
 
 Action = CreateRegistry | MigrateRegistry | MarkUnmanaged | RecordSweep

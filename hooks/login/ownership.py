@@ -1,5 +1,6 @@
 """The ownership rules of a PostgreSQLLogin."""
 
+from collections.abc import Iterator
 from dataclasses import fields
 
 from hooks.account.facts import AccountFacts, Provision
@@ -14,7 +15,7 @@ from hooks.core.errors import EffectError, Remedy
 from hooks.core.messages import sentences
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import LOGIN, RECREATE
-from hooks.login.writes import RemoveEarlier
+from hooks.login.writes import RecordCluster, RemoveEarlier
 
 
 def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
@@ -110,6 +111,17 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
     return registration.register(
         facts, conflict=conflict, unmanaged=unmanaged if server.role else None
     )
+
+
+def record_cluster(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    """Yield the action that lets the Instance notice a deletion which the server has missed."""
+    row = facts.row_if_read
+    if row is None or not row.was_enabled:  # a new role gets the record with its LOGIN
+        return
+    sighting = row.sighting(facts.account.instance.uid)
+    if sighting and sighting != row.cluster:
+        message = f"recording the cluster of role {row.role!r}"
+        yield Act(RecordCluster(sighting), PROVISIONING_FAILED, message)
 
 
 def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:

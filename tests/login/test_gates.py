@@ -6,7 +6,6 @@ from hooks.account.ownership.registration import InsertRow
 from hooks.account.server import Previous
 from hooks.clients import Row
 from hooks.clients.postgres.privileges.applied import AppliedSpec
-from hooks.clients.postgres.values import Rotation
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
 from hooks.core.instance_options import InstanceOptions
@@ -164,7 +163,7 @@ def test_evaluation_stops_at_first_unmet_gate(facts: LoginFacts, gate: str, reas
         "another access": (OWN, "ReadWrite"),
         "granted in a previous database": (replace(OWN, rights_in=7), "ReadOnly"),
         "an interrupted change": (
-            replace(OWN, access=None, rotation=Rotation(applied=AppliedSpec(digest="ReadOnly"))),
+            replace(OWN, access=None, applied=AppliedSpec(digest="ReadOnly")),
             "ReadOnly",
         ),
         "privileges without LOGIN": (replace(OWN, was_enabled=False), "ReadOnly"),

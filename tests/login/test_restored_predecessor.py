@@ -51,7 +51,7 @@ def remove_leftover_login(env):
     [("reader", False), ("renamed", False), ("renamed", True)],
     ids=["same name", "same role", "same slot"],
 )
-def test_advice_ends_the_deletion_and_closes_the_role(env, stack, successor, is_rotating):
+def test_advice_ends_the_deletion_and_removes_the_role(env, stack, successor, is_rotating):
     def create(name):
         env.create_ready_login(name, loginRole=f"{env.name}_reader")
         account = Account(env, name)
@@ -63,9 +63,10 @@ def test_advice_ends_the_deletion_and_closes_the_role(env, stack, successor, is_
     env.delete_login()
     create(successor)
     backup.promote()
-    point_instance_to(env, backup)
+    env.postgres = backup
     leaver = Leaver(env, stack)
     leaver.keep(deleted, env.name)
+    point_instance_to(env, backup)
 
     env.request_deletion(successor)
     env.settle_login(successor)

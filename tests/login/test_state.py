@@ -6,7 +6,6 @@ from hooks.clients import Access, Privileges
 from hooks.clients.postgres.privileges.access import NO_ACCESS
 from hooks.clients.postgres.privileges.applied import AppliedSpec
 from hooks.clients.postgres.privileges.model import FunctionName, Grant, ObjectGroup
-from hooks.clients.postgres.values import Rotation
 from hooks.login.edits import plan_withdrawal
 from hooks.login.state import AccessState, classify, recorded_access
 from tests.support.accounts.login_facts import OWN, spec
@@ -30,7 +29,7 @@ WIDER_DEFAULTS = replace(CLEAN, groups=(replace(INSERT, scope="default"),))
 
 def row(level, access=None, **keys):
     applied = replace(AppliedSpec.of(access) if access else AppliedSpec(), **keys)
-    return replace(OWN, access=level, rotation=Rotation(applied=applied))
+    return replace(OWN, access=level, applied=applied)
 
 
 def may_call(name):
@@ -117,7 +116,7 @@ def test_what_transactions_may_hold_besides_the_attempts_revokes(found, earlier)
 @rows("found", {"only a digest": row("Custom", digest=LONG.digest), "no record": row("Custom")})
 def test_retry_without_a_record_counts_everything_but_does_not_store_that(found):
     begun = attempt(found, SHORT).begun
-    retry = attempt(replace(found, rotation=Rotation(applied=begun)), SHORT)
+    retry = attempt(replace(found, applied=begun), SHORT)
     assert begun.access is None
     assert retry.earlier.includes(READ_WRITE)
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Postgres, Row, StoredCredential
 from hooks.clients.openbao.store import version_of
-from hooks.clients.postgres.errors import AFTER_AUTHENTICATION
+from hooks.clients.postgres.errors import AFTER_AUTHENTICATION, NOT_AUTHORIZED
 from hooks.core.errors import Refused, Unavailable, read_or_error
 
 
@@ -83,11 +83,18 @@ def candidate(
 
 
 def logs_in(row: Row, credentials: Credentials, postgres: Postgres, endpoint: Endpoint) -> bool:
-    """Return whether the server accepts these credentials for the account."""
+    """Return whether the server accepts these credentials for the account, or a closed one."""
     endpoint = replace(endpoint, database=row.database)
     try:
         return postgres.log_in(endpoint, row.credentials(credentials)).role == row.role
     except AFTER_AUTHENTICATION:
         return True
+    except Refused as error:
+        if error.code != NOT_AUTHORIZED or not row.cluster.has_closed(credentials.username):
+            return False
+    # NOLOGIN is checked after the password. pg_hba.conf has the same code, but sends no challenge.
+    try:
+        postgres.challenge(endpoint, credentials.username)
     except Refused:
         return False
+    return True

@@ -9,6 +9,8 @@ from hooks.account.credential import refill
 from hooks.account.credential.gates import generate, take_over
 from hooks.account.facts import AccountFacts
 from hooks.clients import Admin, Credentials, CredentialStore, Row, StoredCredential
+from hooks.clients.postgres.admin import Accounts
+from hooks.clients.postgres.registry.rows import Rows
 from hooks.tenant.adopt.model import Plan
 
 
@@ -56,10 +58,12 @@ def _write_to_server(plan: Plan, row: Row, credentials: Credentials | None, admi
         # The end of a pending revocation must not reopen a login that is shut out next.
         if login.namespace != row.namespace and login.rotation.reopens:
             admin.logins.slots.record(login, partial(replace, reopens=frozenset()))
+        if login.namespace != row.namespace and login.cluster.closed:  # nor must a later adoption
+            admin.logins.rows.record_cluster(login, replace(login.cluster, closed=frozenset()))
     approved = plan.slots_to_disable
     admin.logins.roles.forbid_logins_elsewhere(row.database, row.namespace, approved=approved)
-    if former and moves_role:
-        row = _retire_roles(row, former, admin)
+    if former and (moves_role or plan.retires_predecessor):
+        row = retire_roles(row, former, admin.tenants)
     # After an import, a sync neither sets LOGIN nor replaces an md5 hash, so do both here.
     is_reset = plan.has_step("imported") and plan.has_step("credential")
     admin.adoption.take_over(
@@ -104,9 +108,13 @@ def approve_restored(store: CredentialStore, path: str, stored: StoredCredential
     store.store(path, stored.credentials, after=stored.version)
 
 
-def _retire_roles(row: Row, former: Row, admin: Admin) -> Row:
-    """Invalidate the previous Tenant's passwords and end its sessions; return the updated row."""
-    for name, member in admin.tenants.slots.members(row).recorded.items():
-        admin.tenants.slots.retire(former, name, member)
-    retired = (admin.tenants.rows.row(former.uid) or former).rotation
+def retire_roles[R: Rows](row: Row, former: Row, accounts: Accounts[R]) -> Row:
+    """Invalidate the previous owner's passwords and end its sessions; return the updated row."""
+    members = accounts.slots.members(row).recorded
+    record = (accounts.rows.row(former.uid) or former).cluster
+    for name, member in members.items():
+        # The NOLOGIN of a closing is no administrator's lock, which a retirement would leave alone.
+        role = replace(member.role, can_login=member.role.can_login or record.has_closed(name))
+        accounts.slots.retire(former, name, replace(member, role=role))
+    retired = (accounts.rows.row(former.uid) or former).rotation
     return replace(row, rotation=replace(retired, slots=row.rotation.slots))

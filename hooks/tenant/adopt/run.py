@@ -15,7 +15,7 @@ from hooks.core.events import Event
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.tenant import facts, status
-from hooks.tenant.adopt import lockout, logins, planning
+from hooks.tenant.adopt import lockout, logins, planning, predecessor
 from hooks.tenant.adopt.apply import apply
 from hooks.tenant.adopt.inspection import inspect
 from hooks.tenant.adopt.model import Choices, LoginPlan, Plan, Step
@@ -108,6 +108,7 @@ def _plan(
         plan = _with_restored_slots(plan, session.admin())
     if findings is not None:
         plan = lockout.planned(plan, tenant.account, findings)
+        plan = predecessor.planned(plan, tenant.account.instance.endpoint, session)
     if plan.row is None or not (plan.former or plan.steps):
         return replace(plan, logins=logins.waiting(login_objects))
     return replace(plan, logins=planned)

@@ -9,6 +9,7 @@ from hooks.account.facts import AccountFacts
 from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Previous
 from hooks.clients import Row, Snapshot
+from hooks.clients.postgres.values import ClusterRecord
 from hooks.core.reads import UNREAD
 from hooks.login.facts import LoginFacts
 from hooks.login.gates import PROVISIONING_GATES
@@ -48,6 +49,7 @@ OWN = Row(
     was_enabled=True,
     access="ReadOnly",
     rights_in=DATABASE.oid,
+    cluster=ClusterRecord(seen="login-1 instance-1"),
 )
 MARKS = OWNER | {"tenant-uid": "login-1", "tenant-name": "reader"}
 STORED = replace(

@@ -1,0 +1,177 @@
+"""Close the logins that were deleted in this cluster, and whose roles can still log in.
+
+A deletion without the finalizer leaves such a role, and a restore of the server brings it back.
+This can cut off an application, so it needs proof: the row says that the login's object was seen
+beside this very Instance, and a later read by name does not find it. Any other role without an
+object is only reported, by `leftovers.py`.
+
+It is not a gate, because a login that cannot be closed must hold back neither the others nor the
+sweep. It needs no lock of the Instance, because each write locks the login's row.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from hooks.clients import LOGINS, TENANTS, AccountRoles, Row, Secret
+from hooks.clients.instances import InstanceSession
+from hooks.core import events, messages
+from hooks.core.errors import EffectError, OutOfTime, Taken, Unavailable, read_or_error
+from hooks.core.events import Event, Events
+from hooks.instance.writes import CloseLogin, SpareLogin
+from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
+
+
+@dataclass(frozen=True, slots=True)
+class LoginFacts:
+    """A login that the cluster's list lacks.
+
+    Attributes:
+        members: its roles on the server.
+        live_uid: the UID of the login that has its name now; empty if there is none.
+        secret: its Secret; None if it does not exist.
+    """
+
+    row: Row
+    members: AccountRoles
+    live_uid: str | EffectError
+    secret: Secret | EffectError | None
+
+
+class Verdict(Enum):
+    """What to do with such a login."""
+
+    IGNORE = auto()
+    """Its deletion is not verified."""
+    SPARE = auto()
+    """Nothing is open, or its Secret was detached on purpose. It is never examined again."""
+    CLOSE = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Failures:
+    """The errors of one sync, by what each concerns, such as `PostgreSQLLogin team-a/reader`."""
+
+    errors: dict[str, EffectError] = field(default_factory=dict)
+
+    @property
+    def is_unfinished(self) -> bool:
+        """Whether a prompt retry may succeed. Until then, a sync request stays pending."""
+        return any(isinstance(each, Unavailable) for each in self.errors.values())
+
+    @property
+    def warning(self) -> str:
+        """The first error, with all that have failed."""
+        if not self.errors:
+            return ""
+        problem = f"{messages.few(self.errors)} may have been deleted, and was not closed"
+        return messages.failure(str(next(iter(self.errors.values()))), context=problem)
+
+
+def candidates(
+    instance_uid: str, session: InstanceSession, listed: Callable[[], Iterable[Manifest]]
+) -> tuple[str, ...]:
+    """Return the UIDs of the logins that were seen beside the Instance, and are not listed."""
+    seen = session.admin().closings.seen_logins(instance_uid)
+    return tuple(sorted(seen.difference(map(manifests.uid, listed())))) if seen else ()
+
+
+def decide(facts: LoginFacts, instance_uid: str) -> Verdict | EffectError:
+    """Return what to do, or the failed read that leaves this open."""
+    row = facts.row
+    roles = facts.members.recorded
+    if not row.is_seen_beside(instance_uid) or row.role not in roles:
+        return Verdict.IGNORE
+    if isinstance(facts.live_uid, EffectError):
+        return facts.live_uid
+    if facts.live_uid == row.uid:
+        return Verdict.IGNORE
+    if row.cluster.closed is not None:  # an earlier attempt was interrupted
+        return Verdict.CLOSE
+    if not any(each.is_open for each in roles.values()):
+        return Verdict.SPARE
+    if isinstance(facts.secret, EffectError):
+        return facts.secret
+    is_detached = facts.secret is not None and not facts.secret.controller_uid
+    return Verdict.SPARE if is_detached else Verdict.CLOSE
+
+
+def close_all(
+    uids: Sequence[str] | EffectError,
+    instance_uid: str,
+    session: InstanceSession,
+    on_effect: Callable[[object, str], None],
+) -> Failures:
+    """Examine each candidate, and act on it at once, until all are done or time runs out."""
+    if isinstance(uids, EffectError):
+        return Failures({"a PostgreSQLLogin": uids})
+    errors: dict[str, EffectError] = {}
+    for uid in uids:
+        subject = "a PostgreSQLLogin"
+        try:
+            if row := session.admin().logins.rows.row(uid):
+                subject = f"PostgreSQLLogin {row.namespace}/{row.name}"
+                _handle(_observe(row, session), instance_uid, session, on_effect)
+        except Taken:  # an adoption or another request came first
+            continue
+        except EffectError as error:
+            errors[subject] = error
+            if isinstance(error, OutOfTime):
+                break
+    return Failures(errors)
+
+
+def _observe(row: Row, session: InstanceSession) -> LoginFacts:
+    """Read the objects after the row, because the list may predate the login.
+
+    The Secret comes last: when a login is detached, its Secret loses the owner before the deletion.
+    """
+    api = session.services.kubernetes
+    members = session.admin().logins.slots.members(row)
+    live_uid = read_or_error(lambda: manifests.uid(api.get(LOGINS, row.name, row.namespace) or {}))
+    secret = read_or_error(lambda: api.secret(row.namespace, row.secret_name))
+    return LoginFacts(row, members, live_uid, secret)
+
+
+def _handle(
+    facts: LoginFacts,
+    instance_uid: str,
+    session: InstanceSession,
+    on_effect: Callable[[object, str], None],
+) -> None:
+    verdict = decide(facts, instance_uid)
+    if isinstance(verdict, EffectError):
+        raise verdict
+    if verdict is Verdict.IGNORE:
+        return
+    row = facts.row
+    action = CloseLogin(row, facts.members) if verdict is Verdict.CLOSE else SpareLogin(row)
+    try:
+        action(session.admin())
+    except EffectError as error:
+        on_effect(action, type(error).__name__)
+        raise
+    on_effect(action, "ok")
+    if verdict is Verdict.CLOSE:
+        tenant = read_or_error(lambda: _tenant_of(row, session))
+        _add_event(row, tenant if isinstance(tenant, dict) else None, session.services.events)
+
+
+def _tenant_of(login: Row, session: InstanceSession) -> Manifest | None:
+    owner = session.admin().tenants.rows.of_database(login.database)
+    if owner is None or owner.namespace != login.namespace:
+        return None
+    return session.services.kubernetes.get(TENANTS, owner.name, owner.namespace)
+
+
+def _add_event(row: Row, tenant: Manifest | None, recorder: Events) -> None:
+    """An Instance's Events are in the namespace `default`, so only their log record has names."""
+    message = "Closed the role of a deleted PostgreSQLLogin, and ended its sessions"
+    if tenant:
+        message = (
+            f"Closed role {row.role!r} of the deleted PostgreSQLLogin {row.name}, and ended its"
+            " sessions"
+        )
+    details = {"login": f"{row.namespace}/{row.name}"}
+    recorder.add(Event(events.DELETED_LOGIN_CLOSED, message, details=details), about=tenant)
