@@ -34,3 +34,18 @@ for kind in postgresqllogins postgresqltenants; do
         --interactive=false -f - >/dev/null
   done
 done
+# An Instance closes a deleted login, unless one of its syncs has seen the detached Secret.
+request=detached-$(date +%s)-$$
+instances=$(kubectl get postgresqlinstances -o name)
+for instance in $instances; do
+  kubectl annotate --overwrite "$instance" "sync-requested-at=$request" >/dev/null
+done
+code=0
+for instance in $instances; do
+  if ! kubectl wait "$instance" --timeout=2m --for="jsonpath={.status.lastHandledSyncRequest}=$request" >/dev/null ||
+    ! kubectl wait "$instance" --timeout=0 --for=condition=Ready >/dev/null; then
+    echo "Keep the Secrets as they are until $instance is Ready or deleted, or it closes their logins." >&2
+    code=1
+  fi
+done
+[ "$code" = 0 ]

@@ -60,4 +60,23 @@ def test_script_waits_for_the_deleted_external_secrets_and_not_for_recreated_one
 
     Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
     assert deletion_timestamps == []
-    assert listed == ["postgresqllogins", "postgresqltenants"]
+    assert listed == ["postgresqllogins", "postgresqltenants", "postgresqlinstances"]
+
+
+@pytest.mark.parametrize("unmet", ["lastHandledSyncRequest", "condition=Ready"])
+def test_script_fails_unless_each_instance_has_synced_after_the_deletions(tmp_path, unmet):
+    requested = []
+
+    def kubectl(args, _stdin):
+        match args:
+            case ["get", "postgresqlinstances", *_]:
+                return "pginstance/first\npginstance/second\n"
+            case ["annotate", _, instance, _]:
+                requested.append(instance)
+            case ["wait", "pginstance/first", _, condition] if unmet in condition:
+                raise TimeoutError
+        return ""
+
+    with pytest.raises(AssertionError, match="Keep the Secrets as they are until pginstance/first"):
+        Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
+    assert requested == ["pginstance/first", "pginstance/second"]

@@ -286,7 +286,7 @@ def test_advice_for_a_missing_token_completes_a_waiting_deletion(cluster):
 
 @pytest.mark.parametrize("tool", ["Helm"])
 def test_login_that_is_deleted_while_the_controllers_are_missing_loses_its_access(cluster, tool):
-    """Its deletion waits before Metacontroller 4.17.6. Since then, the manual has a procedure."""
+    """Its deletion waits before Metacontroller 4.17.6. Since then, the Instance closes it."""
     create_accounts(cluster)
     admin, password = cluster.admin, cluster.credentials(READER)
     admin.kubectl("delete", "compositecontroller", "--all")
@@ -299,16 +299,23 @@ def test_login_that_is_deleted_while_the_controllers_are_missing_loses_its_acces
     redirect_controllers(cluster.installation)
     cluster.metacontroller.start()
     until(lambda: admin.get("pgtenant,pglogin", "-n", "team-a")["items"] == [], seconds=120)
+    until(lambda: is_refused(cluster, password), seconds=120)
     listed = admin.run_shell(*commands(NO_CLEANUP))
-    if not is_waiting:
-        admin.kubectl("hooks", "sync", "pginstance/shared")
-        warning = manifests.condition(admin.get("pginstance/shared"), "Warning")["message"]
-        statement = listed.partition("TO DISABLE IT\n")[2].splitlines()[0].split(None, 2)[2]
-        assert statement in warning
-        cluster.run_sql(statement)
 
     assert ("team-a/orders" not in listed) == is_waiting
-    assert is_refused(cluster, password)
+    assert ("DELETED AND CLOSED LOGIN" not in listed) == is_waiting
+    assert "TO DISABLE IT" not in listed
+
+
+def test_login_keeps_working_if_its_secret_is_deleted_after_the_script(cluster):
+    create_accounts(cluster)
+    password = cluster.credentials(READER)
+
+    keep_everything(cluster)
+    cluster.admin.kubectl("delete", "secret", READER, "-n", "team-a")
+    cluster.admin.kubectl("hooks", "sync", "pginstance/shared")
+
+    assert not is_refused(cluster, password)
 
 
 def test_queries_find_a_controller_without_tenants_and_a_second_registry(cluster):
