@@ -14,7 +14,8 @@ PREVIOUS = "4f4affa9"
 """The latest release."""
 OLDEST = "458ac60e"
 """The oldest release that upgrades to this one directly."""
-UPGRADED = (PREVIOUS, "82d180a1", "f008b548", OLDEST)
+V0_11_1 = "82d180a1"
+UPGRADED = (PREVIOUS, V0_11_1, "f008b548", OLDEST)
 """Each release that does: 0.11.2, 0.11.1, 0.11.0 and 0.10.9."""
 
 

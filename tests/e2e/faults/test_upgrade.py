@@ -15,6 +15,9 @@ from tests.support.cluster.tenants import login
 from tests.support.docs import changelog, writers
 from tests.support.docs.pages import ROOT
 
+WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_1)
+"""The releases whose later upgrade steps list no logins and no ingestions."""
+
 
 def follow(operation, phase, commit):
     """Run the commands of a phase for each release after a commit; return the printed lines."""
@@ -101,7 +104,7 @@ def assert_listed_before_the_upgrade(operation, commit, account, namespace, supe
     names = {line.split()[1] for line in listed if line.startswith(f"{namespace} ")}
     assert [line for line in listed if line.startswith("PostgreSQL")] == [mistake] * is_oldest
     assert ("labelled" in names) == is_oldest
-    assert (supervisor in names) == (commit != history.PREVIOUS)
+    assert (supervisor in names) == (commit not in WITHOUT_LISTINGS)
     account.annotate(f"{PREFIX}rotate-now-")
 
 
@@ -112,7 +115,7 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
     admin.apply(init_sql_objects.kinds(managed=False))
     admin.await_crds()
     namespace = f"druid-{commit}"
-    is_previous = commit == history.PREVIOUS  # the later steps have no commands
+    is_recent = commit in WITHOUT_LISTINGS
     with ExitStack() as stack:
         with controller(cluster, tmp_path) as operation:
             accounts = create_accounts(operation)
@@ -132,7 +135,7 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
             }
             admin.apply(labelled)
             secured = follow(operation, "Security first", commit)
-            assert is_previous or set(implicit) <= set(secured)
+            assert is_recent or set(implicit) <= set(secured)
         before = [each.values() for each in accounts]
         submitted = [each.id for each in druid.submissions]
         if commit == history.OLDEST:  # the sample is a schedule, which gets failOnEmptyInsert
@@ -152,6 +155,6 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                 if source == ROOT:
                     after = follow(operation, "After the upgrade", commit)
                     ready = f"{namespace}/{supervisor} Ready=True: the spec is valid"
-                    assert is_previous or ready in after
+                    assert is_recent or ready in after
                     assert follow(operation, "For a rollback", commit) == []
         assert_no_transaction_is_lost(cluster, application, granted_by_hand)
