@@ -16,6 +16,7 @@ from tests.support.docs.pages import fenced, headings, pages, section, sql_block
 
 SLOTS = "Drop the slots of a retained database"
 LEFTOVER = "Remove a leftover login"
+WITHOUT_DATABASE = "Remove a closed login without a database"
 SWITCH = "Access that was withdrawn during the replication"
 
 
@@ -80,6 +81,7 @@ def test_this_module_runs_every_statement_that_compares_a_recorded_oid():
         access.CLOSE,
         SLOTS,
         LEFTOVER,
+        WITHOUT_DATABASE,
         SWITCH,
         "Access that was withdrawn since the backup",
         only_prints,
@@ -105,6 +107,23 @@ def test_statements_report_the_retained_roles_and_spare_the_other_team(env, reta
     assert closed == dict.fromkeys(retained.roles, "another OID")
     assert slots == [(f"-- NOT CLOSED: {slot}",)]
     assert marked == [(f"{{{login}}}",)]
+
+
+@pytest.mark.matrix
+@pytest.mark.exhaustive
+def test_removal_of_a_closed_login_spares_the_role_with_its_oid(env, retained):
+    heir = f"{env.name}_reader"
+    env.postgres.sql(f"DROP DATABASE {retained.name}")
+    env.postgres.sql(f"ALTER ROLE {heir} NOLOGIN")
+    closed = """rotation = '{"closed": []}', rights_in = NULL"""
+    env.postgres.sql(f"UPDATE tenant_registry.login SET {closed} WHERE name = 'worker'")  # noqa: S608
+    (removal,) = sql_blocks(WITHOUT_DATABASE)
+    removal = removal.replace("team-a", "team-b").replace("reader", "worker")
+
+    run_sql(env, removal.replace("orders", retained.name), env.postgres.admin)
+
+    assert env.query_column("SELECT name FROM tenant_registry.login") == ["reader"]
+    assert env.query_column("SELECT rolname FROM pg_roles WHERE rolname = %s", heir) == [heir]
 
 
 @pytest.mark.matrix

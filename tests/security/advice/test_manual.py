@@ -12,6 +12,7 @@ from hooks.core.advice import CONNECT
 from hooks.shared import manifests
 from tests.support.accounts import privileges
 from tests.support.accounts.adoption import SCRAM, create_role
+from tests.support.accounts.closing import delete_without_finalizer
 from tests.support.accounts.environment import major_version, try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import sealed
@@ -24,6 +25,7 @@ from tests.support.server.process import until
 PROCEDURES = {}
 FOR_OTHERS = {
     "Disconnect the pooler's clients": 1,  # PgBouncer's console
+    "Apply a changed setting": 1,  # PgBouncer's console
     "Failures that are not detected": 1,  # init SQL
     "What is logged": 1,  # init SQL
     "Create objects as one of PGO's users": 1,  # init SQL
@@ -272,6 +274,15 @@ def mark_login(db, mark):
     db.env.create_ready_login()
     db.as_admin(mark)
     assert '"state": "deleting"' in db.env.login_rows()[0]
+
+
+@follows("Remove a closed login without a database")
+def spare_login_with_database(db, remove):
+    db.env.create_ready_login()
+    delete_without_finalizer(db.env)
+    db.env.sync_instance()
+    db.as_admin(remove)
+    assert '"closed"' in db.env.login_rows()[0]
 
 
 @follows("Access that was withdrawn during the replication")
