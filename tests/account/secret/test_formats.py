@@ -66,7 +66,7 @@ def test_every_placeholder_has_a_form_for_structured_files(env, account, layout,
 
 @rows(
     ("size", "problem"),
-    {"no CA": (0, "the controller has no CA"), "too large": (MAX_CA_KIB // 2, "the Secret would")},
+    {"no CA": (0, "the Instance has no CA"), "too large": (MAX_CA_KIB // 2, "the Secret would")},
 )
 def test_json_ca_that_cannot_be_filled_in_is_an_empty_string(env, monkeypatch, size, problem):
     bundle = ("A" * 63 + "\n") * 16 * size  # two copies would fit, but not with escaped newlines

@@ -3,6 +3,7 @@
 import configparser
 import io
 import re
+import signal
 import subprocess
 from contextlib import contextmanager
 from dataclasses import replace
@@ -87,6 +88,14 @@ class Pooler(PgBouncer):
         self._server = server
         self._write("pgbouncer.ini", self._config(server))
         self.console("RELOAD")
+
+    def present(self, certificate):
+        """Present another certificate to new clients."""
+        self._write("server.crt", certificate.cert.read_text())
+        self._write("server.key", certificate.key.read_text())
+        reloads = self._log.read_text().count("re-reading config")
+        self._process.send(signal.SIGHUP)
+        self._process.wait_until(lambda: self._log.read_text().count("re-reading config") > reloads)
 
     def stop(self):
         print(self._process.tail(60))  # noqa: T201  shown if the test fails

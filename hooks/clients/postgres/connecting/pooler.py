@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from hooks.clients.postgres.connecting import addresses
+from hooks.clients.postgres.connecting import addresses, ca
 from hooks.clients.postgres.connecting.connection import (
     CONNECT_FLOOR_SECONDS,
     PostgresConnection,
@@ -87,13 +87,13 @@ def _connect(
     deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
     spare = deadline.left() - CONNECT_FLOOR_SECONDS
     for address in resolved:
-        target = conninfo(
-            address, credentials, ca_file=ca_file, require_auth="scram-sha-256", options=b""
-        )
         try:
-            return PostgresConnection.wrap(
-                handshake(target, left=lambda: deadline.left() - spare), deadline
-            )
+            with ca.file_for(address, ca_file) as trusted:
+                target = conninfo(
+                    address, credentials, ca_file=trusted, require_auth="scram-sha-256", options=b""
+                )
+                pgconn = handshake(target, left=lambda: deadline.left() - spare)
+            return PostgresConnection.wrap(pgconn, deadline)
         except HandshakeFailed as failure:
             if failure.code or failure.method_refused:
                 meaning = _REJECTED if failure.code else _NO_SCRAM

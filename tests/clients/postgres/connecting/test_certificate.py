@@ -247,7 +247,9 @@ def test_closed_port_is_unavailable(env: ServerEnvironment) -> None:
 def test_missing_ca_file_raises_misconfigured(env: ServerEnvironment, tmp_path: Path) -> None:
     no_ca = PostgresServers(ca_file=None).bind(Deadline())
     assert error_of(lambda: no_ca.log_in(env.endpoint, env.login)) == Misconfigured(
-        "PostgreSQL", "sslMode verify-full needs a CA file in the controller's settings"
+        "PostgreSQL",
+        "sslMode verify-full needs a CA",
+        fix="set annotation database.ddupan.top/ca-from, or the setting POSTGRES_CA_FILE",
     )
     missing = PostgresServers(ca_file=tmp_path / "ca.pem").bind(Deadline())
     assert error_of(lambda: missing.certificate(env.endpoint)) == Misconfigured(
