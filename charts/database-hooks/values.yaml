@@ -43,7 +43,7 @@ serviceAccount:
 
 # PEM CA bundles for your servers, for example --set-file ca.postgresql=postgresql.crt
 ca:
-  postgresql: ""  # required unless every Instance has sslMode disable or require
+  postgresql: ""  # required unless every Instance has ca-from, or sslMode disable or require
   openbao: ""  # default: the system trust store of the image
 
 # PostgreSQLInstance, PostgreSQLTenant and PostgreSQLLogin, and the settings specific to them.

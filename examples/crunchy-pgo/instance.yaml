@@ -4,6 +4,7 @@ kind: PostgreSQLInstance
 metadata:
   name: shared
   annotations:
+    database.ddupan.top/ca-from: databases/pg-cluster-cert  # the Secret with the server's CA
     database.ddupan.top/connection-limit: "20"  # per role
     database.ddupan.top/max-logins: "2"  # per Tenant
 spec:

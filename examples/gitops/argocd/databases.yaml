@@ -78,7 +78,7 @@ spec:
           settings:
             OPENBAO_ADDRESS: https://openbao.openbao:8200  # in HA, the Service openbao-active
         ca:
-          postgresql: |
+          postgresql: |  # not needed if every Instance has ca-from
             (the content of postgresql.crt)
           openbao: |
             (the content of openbao.crt)

@@ -14,5 +14,5 @@ spec:
               value: https://openbao.openbao:8200  # your OpenBao or Vault; in HA, openbao-active
             - name: OPENBAO_CA_FILE
               value: /etc/database-hooks/ca/openbao.crt
-            - name: POSTGRES_CA_FILE
+            - name: POSTGRES_CA_FILE  # not needed if every Instance has ca-from
               value: /etc/database-hooks/ca/postgresql.crt

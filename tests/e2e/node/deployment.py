@@ -96,7 +96,14 @@ def reachable_openbao(node: Node, authority: Authority, directory: Path) -> Iter
         yield server
 
 
-def install(node: Node, admin: Administrator, openbao: OpenBaoServer, role: Credentials) -> str:
+def install(
+    node: Node,
+    admin: Administrator,
+    openbao: OpenBaoServer,
+    role: Credentials,
+    *,
+    has_ca_file: bool = True,
+) -> str:
     """Install the prerequisites and the controller, and return the output of the first `check`."""
     charts, check = commands(PREREQUISITES)
     for command in split_commands(charts):
@@ -104,6 +111,8 @@ def install(node: Node, admin: Administrator, openbao: OpenBaoServer, role: Cred
     checked = admin.run_shell(check)
     script = "".join(commands("Install the controller", INSTALL))
     script = script.replace(_EXAMPLE_OPENBAO, openbao.address).replace("hooks_admin", role.name)
+    if not has_ca_file:
+        script = script.replace("--set-file ca.postgresql=postgresql.crt", "")
     prompt = "read -rs password"
     admin.run_shell(script.replace(prompt, f"{prompt} <<<{shlex.quote(role.password)}"))
     return checked

@@ -4,6 +4,7 @@ The commands run as written, except that the password is piped in instead of typ
 """
 
 import json
+import re
 import secrets
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -48,14 +49,17 @@ class Reader(ExitStack):
         typed = f"{prompt} 2>&1 <<<$'{self._password}\\n{self._password}'"
         return self.admin.run_shell(script.replace("exec -it", "exec -i").replace(prompt, typed))
 
-    def install(self) -> str:
+    def install(self, ca_from: str = "") -> str:
         """Follow the installation with the guide's Instance; return the application's output."""
         role = Credentials("hooks_admin", self._password)
-        deployment.install(self.node, self.admin, self._openbao, role)
+        deployment.install(self.node, self.admin, self._openbao, role, has_ca_file=False)
         store = third_party.reader(self._openbao, self.admin.checkout.parent)
         self.enter_context(prerequisites.running(self.node, self.admin, store))
         (linked,) = (each for each in links(self._page) if each.endswith("/instance.yaml"))
         instance = linked.removeprefix("../../")
+        if ca_from:
+            file = self.admin.checkout / instance
+            file.write_text(re.sub(r"(?<=ca-from: )\S+", ca_from, file.read_text()))
         blocks = commands(deployment.PROVISION, INSTALL)
         _, _, queried, _ = (
             self.admin.run_shell(each.replace("examples/instance.yaml", instance))

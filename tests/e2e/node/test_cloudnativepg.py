@@ -40,7 +40,7 @@ def test_application_logs_in_with_verify_full(reader):
 
 def test_ca_of_ten_years_causes_no_warning(reader):
     checks = reader.check()
-    assert checks["ServerCA"]["state"] == "passed"
+    assert checks["ServerCA shared"]["state"] == "passed"
     assert checks["Instance shared"]["state"] == "passed"
 
 

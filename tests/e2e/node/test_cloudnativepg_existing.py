@@ -3,16 +3,18 @@
 The tests run in this order, with the operator's certificate and with the Cluster's own.
 """
 
+import base64
+import json
 from datetime import timedelta
 
 import pytest
 import yaml
 
 from hooks_demo.servers.certificates import Authority
-from tests.e2e.node import cloudnativepg
+from tests.e2e.node import cloudnativepg, prerequisites
 from tests.e2e.node.operator_guide import TEAM, reading
 from tests.e2e.node.writers import writing
-from tests.support.certificates import copy_of_ca
+from tests.support.certificates import copy_of_ca, signed_again
 from tests.support.cluster import third_party
 from tests.support.docs.pages import CLOUDNATIVEPG, ROOT, commands
 from tests.support.server.process import until
@@ -21,8 +23,9 @@ pytestmark = pytest.mark.skipif(
     not cloudnativepg.is_supplied(), reason=f"needs {', '.join(cloudnativepg.VARIABLES)}"
 )
 
-ADAPT = "Adapt an existing Cluster"
-SHORTEN_RESTART, COPY_CA, UPGRADE, SWITCH_CA, VERIFY = commands(ADAPT, CLOUDNATIVEPG)
+SHORTEN_RESTART, NAME_CA, NAME_BOTH, SWITCH_CA, VERIFY, NAME_NEW = commands(
+    "Adapt an existing Cluster", CLOUDNATIVEPG
+)
 
 
 def create_own_certificate(admin, directory):
@@ -54,26 +57,19 @@ def reader(request, archives, authority, tmp_path_factory):
         found.admin.apply(cluster)
         cloudnativepg.Cluster(found.admin, "databases").await_health()
         found.follow("Create the admin role in the Cluster")
-        found.run(COPY_CA)
-        found.install()
+        found.install("databases/own" if request.param == "own" else "databases/pg-ca")
         yield found
 
 
-def upgrade_ca_file(reader):
-    """Run the step that changes the file, and wait until the Secret and the Pods have it."""
-    wanted = (reader.admin.checkout / "postgresql.crt").read_text()
-    reader.run(UPGRADE)
-
-    def is_in_secret():
-        reader.admin.kubectl("hooks", "sync", "pgtenant/orders", "-n", TEAM)
-        return reader.secret()["ca.crt"] == wanted
+def await_ca(reader, wanted):
+    """Wait until the Secret and the Pods have these CAs, without requesting a sync."""
 
     def is_in_pods():
         pods = reader.admin.kubectl("get", "pods", "-n", TEAM, "-o", "name").split()
         cat = ("-n", TEAM, "--", "cat", "/etc/database/ca.crt")
         return all(reader.admin.kubectl("exec", pod, *cat) == wanted for pod in pods)
 
-    until(is_in_secret, seconds=180)
+    until(lambda: reader.secret()["ca.crt"] == wanted, seconds=180)
     until(is_in_pods, seconds=180)
 
 
@@ -81,31 +77,54 @@ def verify(reader):
     return reader.run(f"exec 2>&1; {VERIFY}")
 
 
-def test_check_warns_of_the_ca_on_the_first_day(reader):
+def assert_check_passes(reader):
     checks = reader.check()
-    assert checks["ServerCA"]["state"] == "warning"
+    assert checks["ServerCA shared"]["state"] == "passed"
     assert checks["Instance shared"]["state"] == "passed"
+
+
+def test_ca_of_90_days_causes_no_warning(reader):
+    assert_check_passes(reader)
+
+
+def test_operators_renewal_needs_no_step_and_fails_no_write(reader):
+    admin = reader.admin
+    certificates = admin.get("cluster", "pg", "-n", "databases")["status"]["certificates"]
+    if certificates["serverCASecret"] != "pg-ca":
+        pytest.skip("the operator renews only its own CA")
+
+    def source():
+        return prerequisites.secret(admin, "databases", "pg-ca")
+
+    reader.run(NAME_CA)
+    before = source()
+    now = third_party.now()
+    due = signed_again(before["ca.crt"], before["ca.key"], now - timedelta(85), now + timedelta(5))
+    patch = json.dumps({"data": {"ca.crt": base64.b64encode(due.encode()).decode()}})
+    with writing(admin, TEAM) as writer:
+        admin.kubectl("patch", "secret", "pg-ca", "-n", "databases", "-p", patch)
+        admin.kubectl("annotate", "cluster", "pg", "-n", "databases", "renew=now")
+        until(lambda: source()["ca.crt"] not in {due, before["ca.crt"]}, seconds=120)
+        await_ca(reader, source()["ca.crt"])
+        writer.await_writes()
+        assert [each for each in writer.attempts() if not each.is_acknowledged] == []
+    assert_check_passes(reader)
 
 
 def test_ca_is_replaced_without_a_failed_write(reader):
     _, create_ca = commands("Create a CA that lasts", CLOUDNATIVEPG)
     with writing(reader.admin, TEAM) as writer:
-        reader.run(SHORTEN_RESTART + create_ca + COPY_CA)
-        upgrade_ca_file(reader)
+        reader.run(SHORTEN_RESTART + create_ca + NAME_BOTH)
+        await_ca(reader, (reader.admin.checkout / "both.crt").read_text())
         assert "Verification error" in verify(reader)
         reader.run(SWITCH_CA)
         until(lambda: "Verification: OK" in verify(reader))
         cloudnativepg.Cluster(reader.admin, "databases").await_health()
-        reader.run("cp postgresql-ca.crt postgresql.crt")
-        upgrade_ca_file(reader)
+        reader.run(NAME_NEW)
+        await_ca(reader, (reader.admin.checkout / "postgresql-ca.crt").read_text())
         writer.await_writes()
         assert [each for each in writer.attempts() if not each.is_acknowledged] == []
-
-
-def test_check_no_longer_warns(reader):
-    checks = reader.check()
-    assert checks["ServerCA"]["state"] == "passed"
-    assert checks["Instance shared"]["state"] == "passed"
+    assert_check_passes(reader)
 
 
 def test_adapted_cluster_can_switch_over(reader):

@@ -35,7 +35,6 @@ def reader(archives, authority, tmp_path_factory):
             "Create the PostgresCluster",
             KEEP_OUT,
             "Create the admin role in the PostgresCluster",
-            "Connect an application to the PostgresCluster",
         )
         yield found
 
@@ -48,7 +47,7 @@ def test_application_logs_in_with_verify_full(reader):
 
 def test_ca_causes_no_warning(reader):
     checks = reader.check()
-    assert checks["ServerCA"]["state"] == "passed"
+    assert checks["ServerCA shared"]["state"] == "passed"
     assert checks["Instance shared"]["state"] == "passed"
 
 
