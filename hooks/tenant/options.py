@@ -6,14 +6,12 @@ from dataclasses import dataclass, replace
 from typing import Self
 
 from hooks.account.options.model import AccountOptions
+from hooks.account.options.schemas import parse_schemas
 from hooks.clients.postgres.databases.locales import Locale
 from hooks.core.options import PREFIX, option
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-SCHEMAS = f"{PREFIX}schemas"
-
-_MAX_SCHEMAS = 64
 # Guessed names of annotations, such as collation, charset or lc_all.
 _ABOUT_LOCALE = re.compile("locale|collat|ctype|encod|charset|^icu|^lc[-_]", re.IGNORECASE)
 
@@ -53,27 +51,11 @@ def _icu_locale(text: str) -> str:
     return text.replace("_", "-")
 
 
-def _schemas(text: str) -> tuple[str, ...]:
-    entries = [entry.strip() for entry in re.split("[,\n]", text)]
-    names = [entry for entry in entries if entry]
-    for number, name in enumerate(names, start=1):
-        if not re.fullmatch("[A-Za-z0-9_][A-Za-z0-9_-]{0,62}", name):
-            raise ValueError(
-                f"write entry {number} with up to 63 letters, digits, underscores and hyphens, and"
-                " separate entries with commas"
-            )
-        if name.startswith("pg_") or name == "information_schema":
-            raise ValueError(f"remove {name}, which is reserved by PostgreSQL")
-    if len(set(names)) > _MAX_SCHEMAS:
-        raise ValueError(f"list at most {_MAX_SCHEMAS} schemas")
-    return tuple(sorted(set(names)))
-
-
 @dataclass(frozen=True, slots=True)
 class TenantOptions(AccountOptions):
     """The options of a PostgreSQLTenant; see docs/reference/annotations.md."""
 
-    schemas: tuple[str, ...] | None = option(_schemas)
+    schemas: tuple[str, ...] | None = option(parse_schemas)
     """Up to 64 schemas that the Tenant's role owns. Missing ones are created, and none is ever
     dropped. Example: `keycloak, audit`
     """

@@ -7,6 +7,7 @@ annotation costs one more login. The registry need not record them, because they
 from dataclasses import dataclass, replace
 
 from hooks.account.facts import AccountFacts, Provision, current_credentials
+from hooks.account.options.schemas import SCHEMAS
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients.postgres.errors import LimitReached
@@ -17,7 +18,6 @@ from hooks.core.errors import EffectError
 from hooks.core.reads import UNREAD, Found
 from hooks.core.text import statement
 from hooks.tenant.facts import TenantFacts
-from hooks.tenant.options import SCHEMAS
 
 _USE_ANOTHER_NAME = f"remove it from annotation {SCHEMAS}, and use a schema with another name"
 

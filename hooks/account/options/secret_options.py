@@ -110,6 +110,6 @@ def _scalars(text: str) -> list[str]:
                 break
         else:
             return scalars
-    except yaml.YAMLError, ValueError, OverflowError:  # the last two: an escape beyond Unicode
-        pass
+    except (yaml.YAMLError, ValueError, OverflowError) as error:  # or an escape beyond Unicode
+        fix = yaml_fixes.syntax(error, text)
     raise ValueError(fix)

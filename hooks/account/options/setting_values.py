@@ -28,7 +28,16 @@ _QUOTED = r'"(?:[^"]|"")*"'
 """A quoted identifier, such as `"Sales Data"`, in which a quote is doubled."""
 _SCHEMA = rf"""{_QUOTED}|[^\s,"']+"""
 """One name in a search path: `app`, `$user` or a quoted identifier."""
-_SCHEMAS = 'schema names separated by commas, such as app, "Sales Data", public'
+_SCHEMAS = (
+    'schema names separated by commas, such as app, "Sales Data", public. Write a single name'
+    ' that needs quotes as a list: ["Sales Data"]'
+)
+_QUOTED_FIRST = re.compile(
+    rf"""(?im)^(\ufeff?search_path[ \t]*:[ \t]+)({_QUOTED}(?:[ \t]*,[ \t]*(?:{_SCHEMA}))+)"""
+    r"(?=(?:[ \t]+#.*)?[ \t\r]*$)"
+)
+"""A line such as `search_path: "$user", public`, which is valid in SQL but not in YAML."""
+_YAML_ERRORS = (yaml.YAMLError, RecursionError, ValueError, OverflowError)  # or a bad \U escape
 _WITH_DOT = (
     "the controller cannot set a parameter with a dot. The owner can set most parameters of an"
     " extension, after calling one of its functions in the same session, but rotation and restore"
@@ -142,15 +151,55 @@ def parse_settings(text: str) -> Settings:
     return settings
 
 
+def folded_schema(text: str) -> str:
+    """Return the `Sales` of `search_path: "Sales"` in a valid annotation; empty for any other path.
+
+    YAML takes those quotes, so the name is folded. In JSON, quotes say nothing.
+    """
+    for key, node in _entries(text):
+        name = _text(node)
+        is_path = _text(key).lower() == "search_path"
+        is_only_quoted_part = _has_double_quotes(node) and not _has_double_quotes(key)
+        if (
+            is_path
+            and is_only_quoted_part
+            and re.search("[A-Z]", name)
+            and not re.search('[,"]', name)
+        ):
+            return name
+    return ""
+
+
+def _has_double_quotes(node: yaml.Node) -> bool:
+    return isinstance(node, yaml.ScalarNode) and node.style == '"'
+
+
+def _as_yaml(text: str) -> str:
+    """Quote a search path that begins with a quoted name, unless the text is valid YAML already."""
+    if _QUOTED_FIRST.search(text):
+        try:
+            yaml.compose(text, yaml.BaseLoader)
+        except _YAML_ERRORS:
+            return _QUOTED_FIRST.sub(_with_yaml_quotes, text)
+    return text
+
+
+def _with_yaml_quotes(line: re.Match[str]) -> str:
+    escaped = line[2].replace("'", "''")
+    return f"{line[1]}'{escaped}'"
+
+
 def _entries(text: str) -> list[tuple[yaml.Node, yaml.Node]]:
     """Return the entries of the mapping as they are written: `off` and `1.1` stay text."""
+    text = _as_yaml(text)
     try:
         root = yaml.compose(text, yaml.BaseLoader)
-    except yaml.composer.ComposerError as error:
-        is_alias = "undefined alias" in str(error.problem)
-        raise ValueError(yaml_fixes.OUTER_ANCHORS if is_alias else yaml_fixes.SYNTAX) from None
-    except yaml.YAMLError, RecursionError, ValueError, OverflowError:  # or a bad \U escape
-        raise ValueError(yaml_fixes.SYNTAX) from None
+    except _YAML_ERRORS as error:
+        if isinstance(error, yaml.composer.ComposerError) and "undefined alias" in str(
+            error.problem
+        ):
+            raise ValueError(yaml_fixes.OUTER_ANCHORS) from None
+        raise ValueError(yaml_fixes.syntax(error, text)) from None
     if not isinstance(root, yaml.MappingNode | None):
         raise ValueError(yaml_fixes.SYNTAX)  # noqa: TRY004  the text is invalid, not its type
     return root.value if root else []

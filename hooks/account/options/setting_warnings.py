@@ -1,9 +1,11 @@
 """Warn about role settings that are valid, and are applied, but rarely do what was meant."""
 
+import json
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from hooks.clients.postgres.values import Settings
+from hooks.core.messages import sentences
 
 _MAX_HOURS = 167
 """PostgreSQL refuses a larger offset."""
@@ -59,3 +61,29 @@ def setting_warnings(settings: Settings) -> Iterator[str]:
                 f"DateStyle {style} breaks psycopg and other drivers. Use the format ISO, and"
                 " format dates with to_char"
             )
+
+
+def case_warnings(settings: Settings, listed: Collection[str], folded: str) -> Iterator[str]:
+    """Yield a message for each schema in the search path that may have lost its case.
+
+    Args:
+        settings: the settings that the role has.
+        listed: the schemas that the Tenant lists.
+        folded: the name that was written in quotes and still folded; empty if there is none.
+    """
+    path = settings.get("search_path", ())
+    meant = {each.lower(): each for each in (folded, *listed) if each and each not in path}
+    for number, name in enumerate(path):
+        other = meant.get(name.lower())
+        if other is None or (name in listed and other != folded):
+            continue
+        corrected = json.dumps([*path[:number], other, *path[number + 1 :]], ensure_ascii=False)
+        if other == folded:
+            problem = f"search_path has {name!r} and not {other!r}, because YAML removes the quotes"
+            alternative = f"otherwise write {name} in lowercase"
+        else:
+            problem = f"search_path has {name!r}, but the Tenant lists the schema {other!r}"
+            alternative = f"otherwise add {name} to the Tenant's annotation schemas"
+        yield sentences(
+            problem, f"if you mean {other!r}, write search_path: {corrected}", alternative
+        )

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from hooks.account.facts import AccountFacts, Observed, Provision
-from hooks.account.options.setting_warnings import setting_warnings
+from hooks.account.options.setting_warnings import case_warnings, setting_warnings
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
@@ -67,7 +67,11 @@ def settings_applied(facts: Observed) -> Verdict[Provision]:
     if changes or record is not None:
         message = f"applying the settings of role {account.row.role!r}"
         return Act(ApplySettings(changes, record), PROVISIONING_FAILED, message)
-    problems += (f"{_ANNOTATION}: {each}" for each in setting_warnings(wanted))
+    doubts = (
+        *setting_warnings(wanted),
+        *case_warnings(wanted, facts.listed_schemas, options.folded_schema),
+    )
+    problems += (f"{_ANNOTATION}: {each}" for each in doubts)
     return Met(sentences(*problems, "" if on_server.can_record else _NOT_RECORDED))
 
 

@@ -103,6 +103,21 @@ def test_surprising_values_are_applied_with_a_warning(env, kind):
     assert warning(account) is None
 
 
+@pytest.mark.variants("exhaustive")
+@pytest.mark.parametrize("kind", ["tenant", "login"])
+def test_lost_case_is_reported_until_the_path_is_written_as_in_sql(env, kind):
+    account = create(env, kind, "search_path: Sales, public")
+    env.annotate(schemas="Sales")
+    env.settle()
+    account.reconcile()
+    assert "search_path has 'sales', but the Tenant lists the schema 'Sales'" in warning(account)
+    assert shown(account, "search_path") == ("sales, public",)
+
+    account.annotate(role_settings='search_path: "Sales", public')
+    assert warning(account) is None
+    assert account.sql("SELECT current_schema()") == [("Sales",)]
+
+
 def test_documented_example_applies(env):
     found = (
         each["metadata"].get("annotations", {}) for each in examples(DOCS / "guides/databases.md")

@@ -21,6 +21,14 @@ from hooks.account.options.setting_values import ALLOWED, parse_settings
             """search_path: ['"$user"', Sales Data]""",
             {"search_path": ("$user", "Sales Data")},
         ),
+        ('search_path: "$user", public', {"search_path": ("$user", "public")}),
+        (
+            '\ufeffSearch_Path: "Sales Data" ,"it\'s",App  # a "comment"\r\njit: off\r\n',
+            {"search_path": ("Sales Data", "it's", "app"), "jit": ("off",)},
+        ),
+        ('jit: off\nsearch_path: "a ""b""", c', {"jit": ("off",), "search_path": ('a "b"', "c")}),
+        ('search_path: "App, public"', {"search_path": ("app", "public")}),
+        ('search_path: "codeScan"', {"search_path": ("codescan",)}),
         ("work_mem: 064 mb", {"work_mem": ("64MB",)}),
         ("lock_timeout: 5m", {"lock_timeout": ("5min",)}),
         ("lock_timeout: 1500", {"lock_timeout": ("1500ms",)}),
@@ -38,6 +46,12 @@ def test_values_are_normalized(text, expected):
         ("work_mem=64MB", "write one 'name: value' per line"),
         ("[" * 4000, "write one 'name: value' per line"),
         ("jit: on\n---\njit: off", "write one 'name: value' per line"),
+        ("jit: on\nwork_mem 1MB\nlock_timeout: 0", "write one .*. The mistake is in line 2$"),
+        ('search_path: "a", b\njit: on\nTimeZone: "UTC', "write one .* in line 3$"),
+        ("jit: on\nsearch_path: 'a', 'b'", "write one .* in line 2$"),
+        ("jit: on\nwork_mem: \x01", "write one .* in line 2$"),
+        ('search_path: "Sales Data"', r'set search_path to .* as a list: \["Sales Data"\]'),
+        ('{jit: on,\nsearch_path: "a", b\n}', "remove b, or quote the value before it"),
         ("search_path: *app", "write out each value: aliases of YAML anchors .* not supported"),
         ("role: postgres", "remove role. The allowed parameters are search_path, TimeZone"),
         ("local_preload_libraries: x", "remove local_preload_libraries. The allowed"),
@@ -76,3 +90,13 @@ def test_any_text_gives_allowed_parameters_or_a_fix(parts):
         found = {}
         assert str(error).startswith(("write", "remove", "rename", "list", "set"))  # noqa: PT017
     assert found.keys() <= set(ALLOWED)
+
+
+NAMES = st.text("aZ $,:#'\"{", min_size=1, max_size=8).filter(lambda name: name == name.strip())
+
+
+@settings(max_examples=200, derandomize=True)
+@given(st.lists(NAMES, min_size=2, max_size=4))
+def test_path_of_quoted_names_is_read_as_in_sql(names):
+    written = ", ".join('"' + name.replace('"', '""') + '"' for name in names)
+    assert parse_settings(f"jit: off\nsearch_path: {written}\n")["search_path"] == tuple(names)

@@ -8,7 +8,11 @@ from hypothesis import strategies as st
 from psycopg import connect
 from psycopg.conninfo import make_conninfo
 
-from hooks.account.options.setting_warnings import setting_warnings
+from hooks.account.options.model import AccountOptions
+from hooks.account.options.setting_values import parse_settings
+from hooks.account.options.setting_warnings import case_warnings, setting_warnings
+from hooks.core.options import PREFIX
+from tests.support.tables import rows
 
 
 def warnings(**values):
@@ -68,3 +72,32 @@ def test_only_the_inverted_names_of_the_server_have_a_warning(postgres):
 )
 def test_date_style_has_a_warning_unless_its_format_is_iso(style, count):
     assert len(warnings(DateStyle=style)) == count
+
+
+@rows(
+    ("text", "listed", "meant"),
+    {
+        "YAML's quotes": ('search_path: "codeScan"', [], [("codeScan",)]),
+        "and a listed schema": ('search_path: "codeScan"', ["codeScan"], [("codeScan",)]),
+        "in a flow mapping": ('{search_path: "codeScan"}', [], [("codeScan",)]),
+        "JSON's quotes": ('{"search_path": "codeScan"}', [], []),
+        "no quotes": ("search_path: codeScan", [], []),
+        "lowercase": ('search_path: "codescan"', [], []),
+        "a quoted path": ('search_path: "App, public"', [], []),
+        "a listed schema": ("search_path: Sales, public", ["Sales"], [("Sales", "public")]),
+        "a listed schema in JSON": ('{"search_path": "Sales"}', ["Sales"], [("Sales",)]),
+        "a listed schema in lowercase": ("search_path: [Sales]", ["sales"], [("sales",)]),
+        "both are listed": ("search_path: Sales, public", ["Sales", "sales"], []),
+        "both are in the path": ('search_path: "Sales", sales', ["Sales"], []),
+        "the case is kept": ("search_path: [Sales, public]", ["Sales"], []),
+        "no path": ("jit: off", ["Sales"], []),
+    },
+)
+def test_lost_case_has_a_warning_whose_advice_keeps_it(text, listed, meant):
+    options = AccountOptions.of({"metadata": {"annotations": {f"{PREFIX}role-settings": text}}})
+    found = list(case_warnings(options.role_settings, listed, options.folded_schema))
+    advised = [parse_settings(re.search(r"search_path: \[.*\]", each)[0]) for each in found]
+    assert [each["search_path"] for each in advised] == meant
+    for message, (name, *_) in zip(found, meant, strict=True):
+        assert repr(name) in message
+        assert repr(options.role_settings["search_path"][0]) in message
