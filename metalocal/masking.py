@@ -20,6 +20,7 @@ from hooks.shared.masking import (
     QUERY_VALUE,
     SECRET_KEY,
     decoded,
+    secret_arguments,
     user_infos,
 )
 
@@ -36,7 +37,7 @@ _AFTER_PASSWORD = re.compile(
     password\s*+=?\s*+(?:
         ''(?P<doubled>[^'\s][^']*+)'' | E'(?P<escaped>(?:[^'\\]|''|\\.)++)
         | (?:U&)?'(?P<single>(?:[^']|'')++) | (?P<tag>\$\w*+\$)(?P<dollar>(?s:.*?))(?:(?P=tag)|\Z))
-    | password\s*+=\s*+(?:"(?P<double>[^"\n]++) | (?P<bare>[^\s"'&;,\\]++))
+    | password\s*+(?!=>(?:\s|[\w&]*+'))=\s*+(?:"(?P<double>[^"\n]++) | (?P<bare>[^\s"'&;,\\]++))
     """
 )
 _VALUES = ("doubled", "escaped", "single", "dollar", "double", "bare")
@@ -118,12 +119,16 @@ class Masker:
     def _string(self, text: str, place: _Place, depth: int = 0) -> str:
         if place != "public":
             return self._mask(text)
+        is_json = False
         if '"' in text and depth < _MAX_EMBEDDING:
             with suppress(ValueError, RecursionError):
                 found = json.loads(text)
+                is_json = True
                 if isinstance(found, dict) and "apiVersion" in found:  # a last-applied annotation
                     return self._embedded_object(text, found)
             text = self._embedded_json(text, depth)
+        if not is_json:  # its strings are masked already, and a literal must not outlast one
+            text = self._mask_spans(text, secret_arguments(text))
         text = _PRIVATE_KEY.sub(lambda key: key[1] + self._mask(key[2]), text)
         text = _ENCODED_PEM.sub(self._encoded_pem, text)
         text = self._mask_spans(text, self._url_credentials(text))

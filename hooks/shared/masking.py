@@ -48,6 +48,25 @@ BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
 """After an apostrophe in the text, a value also ends at what looks like the closing one.
 Repeated, this matches the `it's` of `it's')`."""
 
+_GAP = r"(?:\s|--[^\n]{0,200}+|/\*[^*]*+\*/){0,200}+"
+_ARGUMENT = re.compile(rf"""\b(\w++)["']?\s*+=>{_GAP}(?i:CAST\s*+\(\s*+)?[\w&]{{0,20}}+'""")
+"""A named argument up to the opening quote of its value, as in `password => U&'`."""
+_LITERAL = re.compile(r"(?:[^']|'\s*+')++")
+"""The content of an SQL literal, in which a quote is doubled, and which may continue in another."""
+
+
+def secret_arguments(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the span of each credential in a named argument, such as `password => 'abc'`."""
+    position = 0
+    while argument := _ARGUMENT.search(text, position):
+        name = argument[1]
+        position = argument.end() - 1
+        is_secret = SECRET_KEY.search(name) or FREE_FORM_MAP.fullmatch(name)
+        is_reference = name.lower() == "passwordenvvar"
+        if is_secret and not is_reference and (value := _LITERAL.match(text, argument.end())):
+            yield value.span()
+            position = value.end()
+
 
 def user_infos(text: str) -> Iterator[tuple[int, int]]:
     """Yield the span of the user information in each URL."""

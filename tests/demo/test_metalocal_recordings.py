@@ -17,6 +17,7 @@ from tests.support.builders import NOW
 from tests.support.druid.credentials import (
     IRREGULAR_JSON,
     MARKER,
+    NAMED_ARGUMENTS,
     NUMBER,
     POSITIONS,
     statements,
@@ -76,6 +77,13 @@ def test_credentials_in_statements_and_urls_are_masked(text, form):
 @rows(("given", "expected"), POSITIONS | IRREGULAR_JSON)
 def test_recording_masks_the_same_positions_as_the_status(given, expected):
     assert Masker(INGESTION_SPEC).masked(given) == expected
+
+
+@rows(("given", "expected"), NAMED_ARGUMENTS)
+def test_recording_masks_the_same_named_arguments(given, expected):
+    assert Masker(INGESTION_SPEC).masked(given) == expected
+    embedded = Masker(INGESTION_SPEC).masked(json.dumps({"query": given}))
+    assert json.loads(embedded) == {"query": expected}
 
 
 @rows(("given", "expected"), POSITIONS)

@@ -16,6 +16,7 @@ from hooks_demo.druid.server import Fault
 from tests.support.druid.credentials import (
     IRREGULAR_JSON,
     MARKER,
+    NAMED_ARGUMENTS,
     NUMBER,
     POSITIONS,
     S3,
@@ -70,6 +71,17 @@ def test_credential_is_masked_by_its_position(given, expected):
 @rows(("given", "expected"), POSITIONS)
 def test_credential_in_a_statement_is_masked_by_its_position(given, expected):
     assert masked({"query": extern(given)}) == {"query": extern(expected)}
+
+
+@rows(("given", "expected"), NAMED_ARGUMENTS)
+def test_credential_in_a_named_argument_is_masked(given, expected):
+    assert masked({"query": given}) == masked({"query": expected}) == {"query": expected}
+    assert MARKER not in hide(f"cannot parse: {given}", {"query": given})
+
+
+@rows("argument", {"a password": "password => '{}'", "a header": """headers => '{{"a": "{}"}}'"""})
+def test_error_that_quotes_only_the_value_of_an_argument_is_masked(argument):
+    assert hide(f"refused {MARKER}", {"query": argument.format(MARKER)}) == "refused ***"
 
 
 @rows(("given", "expected"), IRREGULAR_JSON)

@@ -15,7 +15,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
-from itertools import islice
+from itertools import chain, islice
 from typing import Literal
 
 from hooks.clients.druid.values import Document
@@ -31,6 +31,7 @@ from hooks.shared.masking import (
     QUERY_VALUE,
     SECRET_KEY,
     decoded,
+    secret_arguments,
     user_infos,
 )
 
@@ -132,14 +133,21 @@ def _secrets(value: object, place: _Place) -> Iterator[str]:
 
 def _sql_secrets(statement: str) -> Iterator[str]:
     """Yield each secret as Druid may quote it: from the statement, from the JSON, or decoded."""
-    for token, value, place in _json_values(statement):
+    values = [_json_values(statement)]
+    for start, end in secret_arguments(statement):
+        literal = statement[start:end]
+        yield from (literal, literal.replace("''", "'"))
+        if literal.lstrip().startswith("{"):  # such as the headers of HTTP
+            values.append(_json_values(literal, "free-form"))
+    for token, value, place in chain.from_iterable(values):
         if _is_secret(value, place):
             for text in (token[0].strip('"'), value):
                 yield from (text, text.replace("''", "'"))
 
 
 def _masked_sql(statement: str) -> str:
-    """Mask the JSON in a statement, such as the input source in EXTERN('{...}')."""
+    """Mask named arguments, and JSON such as the input source in EXTERN('{...}')."""
+    statement = _mask_spans(statement, secret_arguments(statement))
     parts = []
     position = 0
     for token, value, place in _json_values(statement):
@@ -150,9 +158,10 @@ def _masked_sql(statement: str) -> str:
     return "".join(parts) + statement[position:]
 
 
-def _json_values(statement: str) -> Iterator[tuple[re.Match[str], str, _Place]]:
+def _json_values(
+    statement: str, place: _Place = "public"
+) -> Iterator[tuple[re.Match[str], str, _Place]]:
     """Yield the JSON strings in a statement, and the numbers of free-form maps, as text."""
-    place: _Place = "public"
     enclosing = [place]
     for token in JSON_TOKEN.finditer(statement):
         if token["colon"]:

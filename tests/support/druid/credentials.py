@@ -115,6 +115,30 @@ sources = st.one_of(
     st.text(max_size=4).map(lambda text: {"httpAuthenticationPassword": MARKER + text + MARKER}),
     st.sampled_from([MARKER, NUMBER, [MARKER]]).map(lambda one: {"requestHeaders": {"X-A": one}}),
 )
+NAMED_ARGUMENTS = {
+    name: (f"FROM TABLE(http({text.format(MARKER)}))", f"FROM TABLE(http({text.format(MASK)}))")
+    for name, text in {
+        "a password": "userName => 'bob', password => '{}', format => 'csv'",
+        "no spaces": "PASSWORD=>'{}'",
+        "a quoted name": "\"secretAccessKey\"\n => '{}'",
+        "a comment": "password => /* new */ -- it's secret\n '{}'",
+        "a prefix": "password => U&'{}'",
+        "a cast": "sessionToken => cast('{}' AS VARCHAR)",
+        "after an empty one": "password => '', accessKeyId => '{}'",
+        "after a stray quote": "-- a => 'b\n password => '{}'",
+        "beside a variable's name": "passwordEnvVar => 'LOGIN', password => '{}'",
+    }.items()
+} | {
+    "quotes": (
+        f"http(password => 'a''b\"{MARKER}', a => 'b')",
+        f"http(password => '{MASK}', a => 'b')",
+    ),
+    "a continued literal": (f"http(password => 'a'\n'{MARKER}')", f"http(password => '{MASK}')"),
+    "not closed": (f"http(password => '{MARKER}", f"http(password => '{MASK}"),
+    "headers": (f"""http(headers => '{{"X-Auth": "{MARKER}"}}')""", f"http(headers => '{MASK}')"),
+}
+"""Statements with a credential in a named argument, and their masked forms."""
+
 statements = st.builds(
     extern,
     sources,
