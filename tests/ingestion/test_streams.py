@@ -4,6 +4,7 @@ from copy import deepcopy
 
 import pytest
 
+from hooks.ingestion.supervisors import drift
 from hooks_demo.druid import specs
 from hooks_demo.druid.server import Fault
 from hooks_demo.druid.supervisors import SimulatedSupervisor
@@ -17,6 +18,7 @@ from tests.support.druid.supervisors import (
 )
 
 MINUTE = 60
+AUTOSCALER_FLAG = ("spec", "ioConfig", "autoScalerConfig", "enableTaskAutoScaler")
 
 
 def sync_ten_times(env: IngestionEnvironment) -> list[str]:
@@ -297,14 +299,30 @@ class TestDrift:
         sync_ten_times(env)
         assert env.writes == written
 
-    def test_autoscaled_task_count_is_not_drift(self, env: IngestionEnvironment) -> None:
-        run(env, KINESIS, "kinesis")
+    @pytest.mark.parametrize("flag", [True, "true", "True"])
+    def test_autoscaled_task_count_is_not_drift(self, env: IngestionEnvironment, flag) -> None:
+        run(env, edited(KINESIS, *AUTOSCALER_FLAG, value=flag), "kinesis")
         spec = env.druid.supervisors["depot_telemetry"].spec
         for holder in (spec, spec["spec"]):
             holder["ioConfig"]["taskCount"] = 4
         written = env.writes
         sync_ten_times(env)
         assert env.writes == written
+        assert env.condition() == ("True", "SupervisorRunning")
+
+    def test_stored_digest_with_the_task_count_is_not_drift(self, env, monkeypatch) -> None:
+        with monkeypatch.context() as earlier_release:
+            earlier_release.setattr(drift, "is_true", lambda flag: flag is True)
+            run(env, edited(KINESIS, *AUTOSCALER_FLAG, value="true"), "kinesis")
+        env.sync()
+        assert env.condition() == ("True", "SupervisorRunning")
+        written = env.writes
+        spec = env.druid.supervisors["depot_telemetry"].spec
+        for holder in (spec, spec["spec"]):
+            holder["ioConfig"]["taskCount"] = 4
+        sync_ten_times(env)
+        assert env.writes == written
+        assert env.condition() == ("True", "SupervisorRunning")
 
 
 @pytest.mark.parametrize(

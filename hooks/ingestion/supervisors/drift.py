@@ -8,7 +8,7 @@ from hooks.ingestion import guards
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy import first_release
 from hooks.ingestion.runs import Run
-from hooks.ingestion.spec.document import canonical, digest
+from hooks.ingestion.spec.document import canonical, digest, is_true
 from hooks.ingestion.spec.model import Spec
 
 _CAUSES = "its spec was edited, or an upgrade of Druid dropped a field that the ingestion spec sets"
@@ -29,12 +29,21 @@ def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     }
     # The guard may have been added since, where the ingestion spec has a null.
     versions = (copy, guards.without_guard(copy)) if guards.is_needed(document) else (copy,)
+    is_autoscaled = _is_autoscaled(document)
     for version in versions:
-        projected = _projected(version, specified, autoscaled=_is_autoscaled(document))
+        projected = _projected(version, specified, autoscaled=is_autoscaled)
         actual_hash = digest(canonical(projected))
-        if first_release.is_digest_of(run.copy_hash or actual_hash, projected, current=actual_hash):
+        recorded = run.copy_hash or actual_hash
+        is_same = first_release.is_digest_of(recorded, projected, current=actual_hash)
+        if is_same or (is_autoscaled and _is_digest_with_task_count(recorded, version, specified)):
             return facts.with_run(run, replace(run, copy_hash=actual_hash))
     return replace(facts, drift=_CAUSES)
+
+
+def _is_digest_with_task_count(recorded: str, copy: Document, specified: Document) -> bool:
+    """Earlier releases stored such a digest if enableTaskAutoScaler was a string."""
+    projected = _projected(copy, specified, autoscaled=False)
+    return first_release.is_digest_of(recorded, projected, current=digest(canonical(projected)))
 
 
 def without_outdated_baseline(run: Run, hash_in_druid: str, spec: Spec) -> Run:
@@ -54,7 +63,7 @@ def _is_autoscaled(document: Document) -> bool:
     for holder in (document.get("spec"), document):
         io_config = holder.get("ioConfig") if isinstance(holder, dict) else None
         scaler = io_config.get("autoScalerConfig") if isinstance(io_config, dict) else None
-        if isinstance(scaler, dict) and scaler.get("enableTaskAutoScaler") is True:
+        if isinstance(scaler, dict) and is_true(scaler.get("enableTaskAutoScaler")):
             return True
     return False
 
