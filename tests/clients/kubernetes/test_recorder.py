@@ -151,3 +151,11 @@ def test_server_logs_the_events_of_a_request(server, cluster, tmp_path):
     assert logged["name"] == "shared"
     assert logged["reason"] == "NotReady"
     assert logged["message"] == stored["message"]
+
+
+def test_control_characters_are_escaped(record):
+    event = Event("Ended", 'Terminated 1 session, first on public."a\x1b[2J\nb", by\x07 force')
+    (stored,) = record((subject(), event)).stored
+    assert (
+        stored["message"] == r'Terminated 1 session, first on public.U&"a\001B[2J\000Ab", by  force'
+    )
