@@ -34,8 +34,9 @@ class DemoFiles(Files):
         self._piped = dict(_read_pipe(path) for path in given if _is_pipe(path))
         self._on_skip = on_skip
 
-    def _manifest_files(self) -> list[Path]:
-        return [*super()._manifest_files(), *self._piped]
+    def manifest_files(self) -> list[Path]:
+        """Return the files, and the names of the pipes."""
+        return [*super().manifest_files(), *self._piped]
 
     def _documents(self, path: Path) -> list[object]:
         if path in self._piped:

@@ -13,6 +13,28 @@ from metalocal.cluster.kinds import ApiKind
 ROOT = Path(__file__).parents[1]
 """The directory that contains the packages: a checkout, or site-packages."""
 
+SAMPLE_NAMES = (
+    "druidingestion-full",
+    "druidingestion-index-hadoop",
+    "druidingestion-kafka",
+    "druidingestion-kinesis",
+    "druidingestion-native-batch",
+    "druidingestion-sql",
+    "druidingestion-supervisor",
+    "postgrescluster-full",
+    "postgrescluster-minimal",
+    "postgresqlinstance-full",
+    "postgresqlinstance-minimal",
+    "postgresqllogin-custom",
+    "postgresqllogin-full",
+    "postgresqllogin-functions",
+    "postgresqllogin-minimal",
+    "postgresqllogin-rotation",
+    "postgresqltenant-full",
+    "postgresqltenant-minimal",
+)
+"""The files that we ship in samples/, to which a user may have added others."""
+
 
 def crds() -> list[Manifest]:
     """Return all shipped CRDs, and minimal ones for External Secrets."""

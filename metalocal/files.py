@@ -58,7 +58,7 @@ class Files:
 
         A file that changes between two calls is still being written, so it is reported later.
         """
-        stamps = {path: _stamp(path) for path in self._manifest_files()}
+        stamps = {path: _stamp(path) for path in self.manifest_files()}
         before, self._last_polled = self._last_polled, stamps
         if stamps == self._reported or (self._reported and stamps != before):
             return False
@@ -69,7 +69,8 @@ class Files:
         """Return the files with recorded calls."""
         return [path for path in self._files() if is_call(path)]
 
-    def _manifest_files(self) -> list[Path]:
+    def manifest_files(self) -> list[Path]:
+        """Return the files that are read for manifests."""
         return [path for path in self._files() if not is_call(path)]
 
     def _files(self) -> Iterator[Path]:
@@ -100,7 +101,7 @@ class Files:
         """
         found: list[FileManifest] = []
         problems: list[Problem] = []
-        for path in self._manifest_files():
+        for path in self.manifest_files():
             here: list[Manifest] = []
             try:
                 here.extend(_manifests(self._documents(path)))
