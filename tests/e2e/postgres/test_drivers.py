@@ -70,7 +70,8 @@ def secrets(env):
     env.reset()
     env.create_ready_tenant()
     env.put(username=env.name, password=PRINTABLE)
-    (keys,) = examples(PAGE)[1]["metadata"]["annotations"].values()
+    _pod, *tenants = examples(PAGE)[:3]
+    keys = "".join(text for each in tenants for text in each["metadata"]["annotations"].values())
     recipes = secret_templates.documented_annotations()
     env.annotate(secret_keys=keys + recipes["database.ddupan.top/secret-keys"])
     found = {}
@@ -116,6 +117,11 @@ def run(words, directory, stdin="", **variables):
     )
 
 
+def input_of(driver, url, secret):
+    """Return what a driver's program reads. JDBC gets the credentials apart from the URL."""
+    return f"{url}\n{secret['username']}\n{secret['password']}" if driver == "pgjdbc" else url
+
+
 @pytest.fixture
 def logs_in(secrets, build, authority):
     """Return whether a driver logs in with its key and these settings of the table."""
@@ -130,7 +136,9 @@ def logs_in(secrets, build, authority):
             url += "&uselibpqcompat=true"
         variables = {name: str(ca) for name in settings if name.isupper()}
         language, command = CONNECT[driver]
-        ended = run(shlex.split(command), build(language), url, **variables)
+        ended = run(
+            shlex.split(command), build(language), input_of(driver, url, secrets[mode]), **variables
+        )
         print(ended.stderr)  # noqa: T201  shown if the test fails
         return ended.stdout.strip() == secrets[mode]["username"]
 
@@ -216,7 +224,7 @@ def test_timeout_in_the_connection_string_reaches_the_server(secrets, build, dri
     (key,) = re.findall("`(.+?)`", TABLE[driver][0])
     language, command = CONNECT[driver]
     url = secrets["disable"][key] + timeouts.advised("&options=").replace("10min", "long")
-    ended = run(shlex.split(command), build(language), url)
+    ended = run(shlex.split(command), build(language), input_of(driver, url, secrets["disable"]))
     if driver == "SQLAlchemy with asyncpg":
         assert "unexpected keyword argument 'options'" in ended.stderr
     else:
