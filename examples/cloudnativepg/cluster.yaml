@@ -14,6 +14,7 @@ spec:
     serverCASecret: postgresql-ca
     serverAltDNSNames: [pg-pooler.databases.svc]
   postgresql:
+    synchronous: {method: any, number: 1, dataDurability: preferred}
     pg_hba:
       - hostnossl all all all reject
       - hostssl postgres hooks_admin all scram-sha-256

@@ -47,7 +47,9 @@ def create_own_certificate(admin, directory):
 def reader(request, archives, authority, tmp_path_factory):
     images = [*archives, *cloudnativepg.build_images(tmp_path_factory.mktemp("images"))]
     cluster = yaml.safe_load((ROOT / "examples" / "cloudnativepg" / "cluster.yaml").read_text())
+    synchronous = cluster["spec"]["postgresql"]["synchronous"]  # 1.31 warns without it
     cluster["spec"] = {key: cluster["spec"][key] for key in ("instances", "imageName", "storage")}
+    cluster["spec"]["postgresql"] = {"synchronous": synchronous}
     with reading(CLOUDNATIVEPG, images, authority, tmp_path_factory.mktemp("guide")) as found:
         cloudnativepg.install(found.node)
         found.admin.kubectl("create", "namespace", "databases")
