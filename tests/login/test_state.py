@@ -133,4 +133,4 @@ def test_retry_without_a_record_counts_everything_but_does_not_store_that(found)
 )
 def test_level_during_and_after_a_withdrawal(found, access, levels):
     withdrawal = attempt(found, access)
-    assert (withdrawal.level, withdrawal.final_level) == levels
+    assert (withdrawal.name, withdrawal.final_name) == levels
