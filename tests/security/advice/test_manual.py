@@ -356,7 +356,7 @@ def end_sessions_of_old_server(db, reload, terminate):
         until(lambda: try_sql(session, "SELECT") != SUCCEEDED)
 
 
-@follows("Roll back")
+@follows("Pending revocations")
 def find_pending_revocations(db, find):
     db.env.annotate(rotate_now="leak")
     with sealed(db.env):
