@@ -35,6 +35,12 @@ for kind in postgresqllogins postgresqltenants; do
   done
 done
 # An Instance closes a deleted login, unless one of its syncs has seen the detached Secret.
+# It looks only at logins that are gone, and the garbage collector needs a moment for that.
+while true; do
+  deleting=$(kubectl get postgresqllogins -A -o jsonpath='{.items[*].metadata.deletionTimestamp}')
+  [ -n "$deleting" ] || break
+  sleep 1
+done
 request=detached-$(date +%s)-$$
 instances=$(kubectl get postgresqlinstances -o name)
 for instance in $instances; do
@@ -47,5 +53,11 @@ for instance in $instances; do
     echo "Keep the Secrets as they are until $instance is Ready or deleted, or it closes their logins." >&2
     code=1
   fi
+  warning=$(kubectl get "$instance" -o jsonpath='{.status.conditions[?(@.type=="Warning")].message}')
+  case $warning in *'may have been deleted'*)
+    echo "Keep the Secrets as they are until this warning of $instance has ended: $warning" >&2
+    code=1
+    ;;
+  esac
 done
 [ "$code" = 0 ]

@@ -2,6 +2,8 @@
 
 import pytest
 
+from hooks.core.errors import Denied
+from hooks.instance.deleted_logins import Failures
 from tests.support.docs.pages import ROOT
 from tests.support.docs.shell import Shell
 
@@ -60,7 +62,12 @@ def test_script_waits_for_the_deleted_external_secrets_and_not_for_recreated_one
 
     Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
     assert deletion_timestamps == []
-    assert listed == ["postgresqllogins", "postgresqltenants", "postgresqlinstances"]
+    assert listed == [
+        "postgresqllogins",
+        "postgresqltenants",
+        "postgresqllogins",
+        "postgresqlinstances",
+    ]
 
 
 @pytest.mark.parametrize("unmet", ["lastHandledSyncRequest", "condition=Ready"])
@@ -80,3 +87,32 @@ def test_script_fails_unless_each_instance_has_synced_after_the_deletions(tmp_pa
     with pytest.raises(AssertionError, match="Keep the Secrets as they are until pginstance/first"):
         Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
     assert requested == ["pginstance/first", "pginstance/second"]
+
+
+def test_sync_is_requested_only_once_the_logins_are_gone(tmp_path):
+    terminating = ["2027-01-08T00:00:00Z", ""]
+    left_at_request = []
+
+    def kubectl(args, _stdin):
+        match args:
+            case ["get", "postgresqllogins", *_, path] if "deletionTimestamp" in path:
+                return terminating.pop(0)
+            case ["get", "postgresqlinstances", *_]:
+                return "pginstance/first"
+            case ["annotate", *_]:
+                left_at_request.append(len(terminating))
+        return ""
+
+    Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
+    assert left_at_request == [0]
+
+
+def test_script_fails_if_an_instance_could_not_examine_a_login(tmp_path):
+    warning = Failures({"PostgreSQLLogin a/b": Denied("Kubernetes", "forbidden")}).warning
+    answers = {"postgresqlinstances": "pginstance/first", "pginstance/first": warning}
+
+    def kubectl(args, _stdin):
+        return answers.get(args[1], "") if args[0] == "get" else ""
+
+    with pytest.raises(AssertionError, match="until this warning of pginstance/first has ended"):
+        Shell(tmp_path, kubectl).run_shell(f"{ROOT}/examples/detach-secrets.sh")
