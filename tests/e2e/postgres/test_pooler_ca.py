@@ -7,12 +7,14 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.own_ca import (
     Reconnecting,
     ca_of,
+    connects,
     propagate,
     put_source,
     reported,
     set_ca_file,
     use_own_ca,
 )
+from tests.support.builders import merged
 from tests.support.certificates import copy_of_ca, issue_local
 from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
 
@@ -60,3 +62,23 @@ def test_renewals_fail_no_login_through_the_pooler(openbao, authority, tmp_path)
         (both, False),
         (ca_of(successor), False),
     ]
+
+
+def test_secret_does_not_move_to_a_pooler_that_its_ca_rejects(openbao, authority, tmp_path):
+    with (
+        pooled_environment(openbao, authority, tmp_path, 50) as env,
+        Pooler(env.postgres, Authority(tmp_path / "other")) as pooler,
+    ):
+        required = {"spec": {"endpoint": {"sslMode": "require"}}}
+        env.cluster.replace(merged(env.get(INSTANCES, "shared"), required))
+        use_own_ca(env, ca_of(authority))
+        env.create_ready_tenant()
+
+        env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
+        propagate(env)
+
+        assert connects(env)
+        assert "the pooler's certificate is not signed" in env.status().message
+        pooler.present(issue_local(authority))
+        propagate(env)
+        assert env.secret()["port"] == str(pooler.port)
