@@ -34,7 +34,7 @@ _SCHEMAS = (
 )
 _QUOTED_FIRST = re.compile(
     rf"""(?im)^(\ufeff?search_path[ \t]*:[ \t]+)({_QUOTED}(?:[ \t]*,[ \t]*(?:{_SCHEMA}))+)"""
-    r"(?=(?:[ \t]+#.*)?[ \t\r]*$)"
+    r"(?<!;)(?=(?:[ \t]+#.*)?[ \t\r]*$)"
 )
 """A line such as `search_path: "$user", public`, which is valid in SQL but not in YAML."""
 _YAML_ERRORS = (yaml.YAMLError, RecursionError, ValueError, OverflowError)  # or a bad \U escape

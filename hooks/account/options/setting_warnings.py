@@ -55,6 +55,9 @@ def setting_warnings(settings: Settings) -> Iterator[str]:
                 " hours west of Greenwich. Use the name of a time zone, such as"
                 f" {' or '.join(names) or 'Europe/Berlin'}"
             )
+    for name in settings.get("search_path", ())[-1:]:
+        if name.endswith(";"):
+            yield f"the semicolon in search_path is a part of the name {name!r}: remove it"
     for style in settings.get("DateStyle", ()):
         if _OTHER_FORMATS.intersection(style.split(", ")):
             yield (
@@ -75,7 +78,7 @@ def case_warnings(settings: Settings, listed: Collection[str], folded: str) -> I
     meant = {each.lower(): each for each in (folded, *listed) if each and each not in path}
     for number, name in enumerate(path):
         other = meant.get(name.lower())
-        if other is None or (name in listed and other != folded):
+        if other is None or (name in listed and other in listed):
             continue
         corrected = json.dumps([*path[:number], other, *path[number + 1 :]], ensure_ascii=False)
         if other == folded:

@@ -49,6 +49,7 @@ def test_values_are_normalized(text, expected):
         ("jit: on\nwork_mem 1MB\nlock_timeout: 0", "write one .*. The mistake is in line 2$"),
         ('search_path: "a", b\njit: on\nTimeZone: "UTC', "write one .* in line 3$"),
         ("jit: on\nsearch_path: 'a', 'b'", "write one .* in line 2$"),
+        ('search_path: "$user", public;', "write one .* in line 1$"),
         ("jit: on\nwork_mem: \x01", "write one .* in line 2$"),
         ('search_path: "Sales Data"', r'set search_path to .* as a list: \["Sales Data"\]'),
         ('{jit: on,\nsearch_path: "a", b\n}', "remove b, or quote the value before it"),

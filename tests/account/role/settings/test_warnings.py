@@ -88,6 +88,7 @@ def test_date_style_has_a_warning_unless_its_format_is_iso(style, count):
         "a listed schema in JSON": ('{"search_path": "Sales"}', ["Sales"], [("Sales",)]),
         "a listed schema in lowercase": ("search_path: [Sales]", ["sales"], [("sales",)]),
         "both are listed": ("search_path: Sales, public", ["Sales", "sales"], []),
+        "both are listed, in quotes": ('search_path: "Sales"', ["Sales", "sales"], []),
         "both are in the path": ('search_path: "Sales", sales', ["Sales"], []),
         "the case is kept": ("search_path: [Sales, public]", ["Sales"], []),
         "no path": ("jit: off", ["Sales"], []),
@@ -101,3 +102,8 @@ def test_lost_case_has_a_warning_whose_advice_keeps_it(text, listed, meant):
     for message, (name, *_) in zip(found, meant, strict=True):
         assert repr(name) in message
         assert repr(options.role_settings["search_path"][0]) in message
+
+
+@pytest.mark.parametrize(("name", "count"), [("public;", 1), ("public", 0)])
+def test_copied_semicolon_has_a_warning(name, count):
+    assert len(warnings(search_path=name)) == count
