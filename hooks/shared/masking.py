@@ -49,9 +49,9 @@ BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
 Repeated, this matches the `it's` of `it's')`."""
 
 _GAP = r"(?:\s|--[^\n]{0,200}+|/\*[^*]*+\*/){0,200}+"
-_ARGUMENT = re.compile(rf"""\b(\w++)["']?\s*+=>{_GAP}(?i:CAST\s*+\(\s*+)?[\w&]{{0,20}}+'""")
+_ARGUMENT = re.compile(rf"""\b(\w++)["']?{_GAP}=>{_GAP}(?i:(?:CAST\s*+)?\(\s*+)?[\w&]{{0,20}}+'""")
 """A named argument up to the opening quote of its value, as in `password => U&'`."""
-_LITERAL = re.compile(r"(?:[^']|'\s*+')++")
+_LITERAL = re.compile(r"(?:[^']|'\s*+(?:\|\|\s*+)?')++")
 """The content of an SQL literal, in which a quote is doubled, and which may continue in another."""
 
 

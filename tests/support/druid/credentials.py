@@ -122,6 +122,7 @@ NAMED_ARGUMENTS = {
         "no spaces": "PASSWORD=>'{}'",
         "a quoted name": "\"secretAccessKey\"\n => '{}'",
         "a comment": "password => /* new */ -- it's secret\n '{}'",
+        "in parentheses": "password /* x */ => ('{}')",
         "a prefix": "password => U&'{}'",
         "a cast": "sessionToken => cast('{}' AS VARCHAR)",
         "after an empty one": "password => '', accessKeyId => '{}'",
@@ -134,6 +135,7 @@ NAMED_ARGUMENTS = {
         f"http(password => '{MASK}', a => 'b')",
     ),
     "a continued literal": (f"http(password => 'a'\n'{MARKER}')", f"http(password => '{MASK}')"),
+    "a concatenation": (f"http(password => 'a' || '{MARKER}')", f"http(password => '{MASK}')"),
     "not closed": (f"http(password => '{MARKER}", f"http(password => '{MASK}"),
     "headers": (f"""http(headers => '{{"X-Auth": "{MARKER}"}}')""", f"http(headers => '{MASK}')"),
 }
