@@ -305,7 +305,7 @@ def run_until_statement(env, number, action):
     return True
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_closing_and_reopening_converge_after_a_crash_at_each_statement(env):
     account = Account(env, "reader")
     passwords = [account.credentials(), account.start()]

@@ -158,3 +158,34 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                     assert is_recent or ready in after
                     assert follow(operation, "For a rollback", commit) == []
         assert_no_transaction_is_lost(cluster, application, granted_by_hand)
+
+
+def test_listings_after_0_11_2_name_only_the_objects_that_they_concern(cluster):
+    admin = cluster.administrator
+    namespace = "listed"
+    admin.kubectl("create", "namespace", namespace)
+    admin.await_service_account(namespace)
+    for name, path, key, argument in (
+        ("concerned", '"$user", public', "jdbc-uri", "password => 'a'"),
+        ("other", '"app, public"', "uri", "a"),
+    ):
+        metadata = {"name": name, "namespace": namespace}
+        annotations = {f"{PREFIX}role-settings": f"jit: off\nsearch_path: {path}\n"}
+        account = {"metadata": metadata | {"annotations": annotations}, "spec": {"tenantRef": "a"}}
+        variable = {"name": "URL", "valueFrom": {"secretKeyRef": {"name": "a", "key": key}}}
+        pod = {"containers": [{"name": "a", "image": "a", "env": [variable]}]}
+        ingestion = ingestions.sample("sql") | {"metadata": metadata}
+        query = f"INSERT INTO a SELECT * FROM TABLE(http({argument})) PARTITIONED BY ALL"  # noqa: S608
+        ingestion["spec"]["ingestion"] = {"type": "sql", "spec": json.dumps({"query": query})}
+        admin.apply(
+            {"apiVersion": f"{PREFIX}v1alpha1", "kind": "PostgreSQLLogin", **account},
+            {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": pod},
+            ingestion,
+        )
+
+    phases = ("Security first", "Before the upgrade")
+    listed = [line for each in phases for line in follow(cluster, each, history.PREVIOUS)]
+    admin.kubectl("delete", "pglogin,druidin,pod", "--all", "-n", namespace, "--wait=false")
+
+    names = [word for line in listed for word in line.split() if word.startswith("listed/")]
+    assert names == ["listed/concerned"] * 3
