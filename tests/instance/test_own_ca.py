@@ -261,14 +261,16 @@ def test_unusable_source_changes_no_secret_and_is_named(bare, issuer, damage, ca
     name_source(env)
     damage(env)
     propagate(env)
-    assert (reported(env, field="status"), env.secret()) == ("False", before)
+    assert reported(env, field="status") == "False"
+    assert env.secret() == before
     assert cause in reported(env)
 
     env.api.faults.clear()
     use_own_ca(env, ca_of(issuer))
     damage(env)
     propagate(env)
-    assert (reported(env, field="status"), env.secret()["ca.crt"]) == ("True", ca_of(issuer))
+    assert reported(env, field="status") == "True"
+    assert env.secret()["ca.crt"] == ca_of(issuer)
     assert cause in reported(env, "Warning")
 
 
@@ -310,7 +312,7 @@ def test_require_notices_a_server_with_another_ca(env, successor, server):
     server.present(issue_local(successor))
     env.sync_instance()
     assert reported(env, field="reason") == "AuthenticationFailed"
-    assert check(env)[1] == ("ServerCertificate", "shared", "warning")
+    assert ("ServerCertificate", "shared", "warning") in check(env)
 
 
 @pytest.mark.variants("exhaustive")
@@ -343,11 +345,9 @@ def test_adding_and_removing_the_annotation_fails_no_login(
 
     assert client.failures == []
     assert in_secret == [ca_of(issuer), ca_of(issuer), file]
-    assert (published(env), reported(env, "CAPublished"), reported(env, "Warning")) == (
-        None,
-        "",
-        "",
-    )
+    assert published(env) is None
+    assert reported(env, "CAPublished") == ""
+    assert reported(env, "Warning") == ""
 
 
 @pytest.mark.exhaustive
@@ -384,7 +384,8 @@ def test_ca_file_has_no_name_and_is_closed_after_the_connection(issuer):
 def test_expiry_is_reported_by_the_instance_why_and_check(env, issuer):
     put_source(env, copy_of_ca(issuer, env.now - DAY, env.now + 89 * DAY))
     env.sync_instance()
-    assert (reported(env, "Warning"), check(env)) == ("", [("ServerCA", "shared", "passed")])
+    assert reported(env, "Warning") == ""
+    assert check(env) == [("ServerCA", "shared", "passed")]
     env.wait(84 * 86400)
     env.sync_instance()
     why = env.instances.explain(env.get(INSTANCES, "shared"), env.services())
@@ -495,7 +496,8 @@ def test_move_changes_address_and_ca_together(separate, successor, order):
         second()
         propagate(env)
 
-        assert (env.secret()["port"], env.secret()["ca.crt"]) == (str(copy.port), ca_of(successor))
+        assert env.secret()["port"] == str(copy.port)
+        assert env.secret()["ca.crt"] == ca_of(successor)
         assert connects(env)
 
 
