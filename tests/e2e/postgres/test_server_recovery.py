@@ -228,8 +228,8 @@ def test_restore_repairs_changed_tenants_and_refuses_withdrawn_passwords(
         applications.assert_no_write_is_lost()
         assert reasons(env) == {"Ready"}
         assert new.sql("TABLE earlier", database=recreated) == []
-        # Without new OIDs, the controller needs no adoption to repeat the revocation.
-        repeated = {"revocation"} if take_backup is physical_backup else set()
+        # Without new OIDs, the controller needs no adoption to revoke again, or to close the login.
+        repeated = {"revocation", "deleted login"} if take_backup is physical_backup else set()
         assert set(revived) == set(withdrawn) - repeated
         assert admitted == []
         assert working_passwords(env, withdrawn) == []

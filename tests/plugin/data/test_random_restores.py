@@ -9,7 +9,8 @@ import psycopg
 import pytest
 
 from hooks.core.text import quote
-from hooks.plugin.data import dump, restore
+from hooks.plugin.arguments import IMAGE_VERSION
+from hooks.plugin.data import dump, image, restore
 from hooks.plugin.data.account import Account
 from hooks.plugin.kubectl import Failure
 from hooks.plugin.objects import Reference
@@ -35,7 +36,8 @@ class Side:
         self.superuser = stack.enter_context(env.session(env.postgres.superuser))
         server = env.tenant()["status"]["server"]
         account = Account(Reference.of(env.tenant()), env.target, server["host"], server["port"])
-        self.workspace = stack.enter_context(team.pods(None, account, None))
+        pod = team.pods(None, account, None, image.of_version(IMAGE_VERSION))
+        self.workspace = stack.enter_context(pod)
 
     def reset(self, paths):
         self.superuser.execute(DROP)
