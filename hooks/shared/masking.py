@@ -48,10 +48,14 @@ BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
 """After an apostrophe in the text, a value also ends at what looks like the closing one.
 Repeated, this matches the `it's` of `it's')`."""
 
-_GAP = r"(?:\s|--[^\n]{0,200}+|/\*[^*]*+\*/){0,200}+"
-_ARGUMENT = re.compile(rf"""\b(\w++)["']?{_GAP}=>{_GAP}(?i:(?:CAST\s*+)?\(\s*+)?[\w&]{{0,20}}+'""")
-"""A named argument up to the opening quote of its value, as in `password => U&'`."""
-_LITERAL = re.compile(r"(?:[^']|'\s*+(?:\|\|\s*+)?')++")
+_GAP = r"(?:\s|--[^\n]{0,200}+|/\*(?:\*(?!/))*+[^*]*+\*++/){0,200}+"
+_OPENING = rf"(?:{_GAP}\w{{0,20}}+\s{{0,20}}+\(){{0,20}}+{_GAP}[\w&]{{0,20}}+'"
+"""The beginning of a value up to its first quote, such as `U&'` or `(CAST('`."""
+_ARGUMENT = re.compile(rf"""\b(\w++)["']?{_GAP}=>{_OPENING}""")
+"""A named argument up to the opening quote of its value, as in `password => '`."""
+_JOINT = re.compile(rf"'(?:[\s)]{{0,200}}+{_GAP}\|\||{_GAP},)?{_OPENING}")
+"""What stands between two parts of a value, such as `''`, `' || '` or the `', '` of CONCAT."""
+_LITERAL = re.compile(rf"(?:[^']|{_JOINT.pattern})++")
 """The content of an SQL literal, in which a quote is doubled, and which may continue in another."""
 
 
@@ -66,6 +70,12 @@ def secret_arguments(text: str) -> Iterator[tuple[int, int]]:
         if is_secret and not is_reference and (value := _LITERAL.match(text, argument.end())):
             yield value.span()
             position = value.end()
+
+
+def forms_of_literal(literal: str) -> list[str]:
+    """Return the content of a literal as it is written, its value, and each of its parts."""
+    value = _JOINT.sub(lambda joint: "'" if joint[0] == "''" else "", literal)
+    return [literal, value, *_JOINT.split(literal)]
 
 
 def user_infos(text: str) -> Iterator[tuple[int, int]]:

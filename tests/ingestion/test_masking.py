@@ -79,7 +79,15 @@ def test_credential_in_a_named_argument_is_masked(given, expected):
     assert MARKER not in hide(f"cannot parse: {given}", {"query": given})
 
 
-@rows("argument", {"a password": "password => '{}'", "a header": """headers => '{{"a": "{}"}}'"""})
+@rows(
+    "argument",
+    {
+        "a password": "password => '{}'",
+        "a header": """headers => '{{"a": "{}"}}'""",
+        "one of its parts": "password => 'first' || '{}'",
+        "its joined parts": "password => '" + "' || '".join(MARKER) + "'",
+    },
+)
 def test_error_that_quotes_only_the_value_of_an_argument_is_masked(argument):
     assert hide(f"refused {MARKER}", {"query": argument.format(MARKER)}) == "refused ***"
 

@@ -31,6 +31,7 @@ from hooks.shared.masking import (
     QUERY_VALUE,
     SECRET_KEY,
     decoded,
+    forms_of_literal,
     secret_arguments,
     user_infos,
 )
@@ -136,7 +137,7 @@ def _sql_secrets(statement: str) -> Iterator[str]:
     values = [_json_values(statement)]
     for start, end in secret_arguments(statement):
         literal = statement[start:end]
-        yield from (literal, literal.replace("''", "'"))
+        yield from forms_of_literal(literal)
         if literal.lstrip().startswith("{"):  # such as the headers of HTTP
             values.append(_json_values(literal, "free-form"))
     for token, value, place in chain.from_iterable(values):

@@ -125,6 +125,8 @@ NAMED_ARGUMENTS = {
         "in parentheses": "password /* x */ => ('{}')",
         "a prefix": "password => U&'{}'",
         "a cast": "sessionToken => cast('{}' AS VARCHAR)",
+        "a cast in parentheses": "password => (CAST('{}' AS VARCHAR))",
+        "a comment with asterisks": "password => /** new **/ /**/ '{}'",
         "after an empty one": "password => '', accessKeyId => '{}'",
         "after a stray quote": "-- a => 'b\n password => '{}'",
         "beside a variable's name": "passwordEnvVar => 'LOGIN', password => '{}'",
@@ -136,6 +138,14 @@ NAMED_ARGUMENTS = {
     ),
     "a continued literal": (f"http(password => 'a'\n'{MARKER}')", f"http(password => '{MASK}')"),
     "a concatenation": (f"http(password => 'a' || '{MARKER}')", f"http(password => '{MASK}')"),
+    "a concatenation with a comment": (
+        f"http(password => ('a') -- b\n || ('{MARKER}'), a => 'b')",
+        f"http(password => ('{MASK}'), a => 'b')",
+    ),
+    "a function": (
+        f"http(password => CONCAT('a', '{MARKER}')), 'b'",
+        f"http(password => CONCAT('{MASK}')), 'b'",
+    ),
     "not closed": (f"http(password => '{MARKER}", f"http(password => '{MASK}"),
     "headers": (f"""http(headers => '{{"X-Auth": "{MARKER}"}}')""", f"http(headers => '{MASK}')"),
 }
