@@ -16,10 +16,13 @@ from hooks.plugin.data.workspace import Workspace
 
 _TABLES = "pg_class c WHERE oid >= 16384 AND relkind = 'r' AND relpersistence <> 't'"
 # pg_relation_size locks each table for a moment, so it waits for a rewrite that has begun.
+# Another table can be filled during that wait, so the empty ones are found in a second pass.
 _AWAIT = f"""
-    DO $$ BEGIN PERFORM set_config('hooks.without_pages', coalesce((
-        SELECT jsonb_object_agg(oid, true) FILTER (WHERE pg_relation_size(oid) = 0)
-        FROM {_TABLES})::text, '{{}}'), false);
+    DO $$ BEGIN
+        PERFORM pg_relation_size(oid) FROM {_TABLES};
+        PERFORM set_config('hooks.without_pages', coalesce((
+            SELECT jsonb_object_agg(oid, true) FILTER (WHERE pg_relation_size(oid) = 0)
+            FROM {_TABLES})::text, '{{}}'), false);
     END $$;
 """  # noqa: S608  constants
 # The definition omits what TRUNCATE and VACUUM change.
