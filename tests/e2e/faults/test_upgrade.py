@@ -11,12 +11,16 @@ from hooks.shared import manifests
 from tests.e2e.apiserver import ingestions, init_sql_objects
 from tests.e2e.faults.accounts import TEAM, Account, change_passwords, controller, create_accounts
 from tests.support import history
+from tests.support.cluster import replicas
+from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import login
 from tests.support.docs import changelog, writers
 from tests.support.docs.pages import ROOT
 
 WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_1)
 """The releases whose later upgrade steps list no logins and no ingestions."""
+TURNS = 3
+"""How often each replica serves in a rollout, which then lasts longer than a minute."""
 
 
 def follow(operation, phase, commit):
@@ -83,6 +87,11 @@ def writing(cluster, account):
         writer.stop()
 
 
+def stored_writes(cluster, application):
+    with writers.connect(application.secret, cluster.postgres.ca_file) as connection:
+        return {token for (token,) in connection.execute("SELECT token FROM writes")}
+
+
 def assert_no_transaction_is_lost(cluster, application, granted_by_hand):
     """The manual grant has been revoked, which refuses new transactions but ends none."""
     application.await_write()
@@ -90,8 +99,7 @@ def assert_no_transaction_is_lost(cluster, application, granted_by_hand):
     granted_by_hand.stop()
     assert application.errors == set()
     assert granted_by_hand.errors == {InsufficientPrivilege}
-    with writers.connect(application.secret, cluster.postgres.ca_file) as connection:
-        stored = {token for (token,) in connection.execute("SELECT token FROM writes")}
+    stored = stored_writes(cluster, application)
     assert stored == {*application.acknowledged, *granted_by_hand.acknowledged}
 
 
@@ -158,6 +166,70 @@ def test_changelog_steps_upgrade_and_roll_back(cluster, commit, tmp_path):
                     assert is_recent or ready in after
                     assert follow(operation, "For a rollback", commit) == []
         assert_no_transaction_is_lost(cluster, application, granted_by_hand)
+
+
+def create_writing_login(operation, owner, suffix):
+    manifest = login(owner.found, access="ReadWrite")
+    manifest["metadata"]["name"] += f"-{suffix}"
+    operation.administrator.apply(manifest)
+    return Account(operation, operation.await_ready("pglogin", manifests.name(manifest), TEAM))
+
+
+def serve_with(operation, accounts):
+    """Sync the accounts, and then the Instance, which closes the logins that it finds deleted."""
+    for account in accounts:
+        account.operation = operation
+        account.sync_until("Ready")
+    operation.trigger_sync("pginstance", "shared")
+
+
+@pytest.mark.parametrize("commit", [history.PREVIOUS, history.OLDEST])
+def test_old_and_new_replica_serve_in_turn_without_disturbing_applications(
+    cluster, commit, tmp_path
+):
+    admin = cluster.administrator
+    previous = tmp_path / "previous"
+    previous.mkdir()
+    history.export(commit, previous, "hooks")
+    with (
+        replicas.running(cluster, tmp_path, sources=(previous, ROOT)) as service,
+        ExitStack() as stack,
+    ):
+        old, new = service.replicas
+        service.route_to(old)
+        operation = Operation(cluster, old)
+        accounts = owner, _ = create_accounts(operation)
+        accounts.append(create_custom_reader(operation, owner))
+        accounts.append(create_writing_login(operation, owner, "rotated"))
+        change_passwords([owner, accounts[-1]])
+        busy = [owner, accounts[-1]]
+        applications = [stack.enter_context(writing(cluster, each)) for each in busy]
+        before = [each.values() for each in accounts]
+        namesake = create_writing_login(operation, owner, "namesake")
+
+        for turn, replica in enumerate([new, old] * TURNS):
+            service.route_to(replica)
+            operation = Operation(cluster, replica)
+            serve_with(operation, [*accounts, namesake])
+            writers.connect(namesake.values(), cluster.postgres.ca_file).close()
+            # Each replica deletes a login of the other, and creates some for the other to sync.
+            admin.kubectl("delete", *namesake.target, "-n", TEAM)
+            namesake = create_writing_login(operation, owner, "namesake")
+            added = create_writing_login(operation, owner, f"turn-{turn}")
+            accounts.append(added)
+            before.append(added.values())
+            applications.append(stack.enter_context(writing(cluster, added)))
+        service.route_to(new)
+        serve_with(Operation(cluster, new), [*accounts, namesake])
+        for application in applications:
+            application.await_write()
+
+    assert [each.values() for each in accounts] == before
+    assert [each.errors for each in applications] == [set()] * len(applications)
+    acknowledged = {token for each in applications for token in each.acknowledged}
+    assert stored_writes(cluster, applications[0]) == acknowledged
+    for account in [*accounts, namesake]:
+        writers.connect(account.values(), cluster.postgres.ca_file).close()
 
 
 def test_listings_after_0_11_2_name_only_the_objects_that_they_concern(cluster):

@@ -17,8 +17,7 @@ from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from metalocal.remote.cluster import KubeCluster
-from tests.e2e.rotation import replicas
-from tests.support.cluster import third_party
+from tests.support.cluster import replicas, third_party
 from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import create_ready_tenant, login
 from tests.support.postgres.pooler_recipe import Pooler, prepare_server
@@ -80,7 +79,7 @@ def system(installation, authority, tmp_path):
     keep_connect = ",".join(prepare_server(installation.postgres))
     with (
         Pooler(installed.postgres, authority, server_idle_timeout=1) as pooler,
-        replicas.running(installed, tmp_path, CONNECT_KEEPERS=keep_connect) as running,
+        replicas.running(installed, tmp_path, CONNECT_KEEPERS=keep_connect) as service,
         third_party.metacontroller(installed, tmp_path),
         third_party.external_secrets(installed, tmp_path),
         KubeCluster(installed.control_plane.kubeconfig, third_party.now) as cluster,
@@ -88,7 +87,7 @@ def system(installation, authority, tmp_path):
         installed.administrator.apply(*installed.sample("postgresqlinstance-minimal"))
         endpoint = f"{PREFIX}client-endpoint={pooler.address}"
         installed.administrator.kubectl("annotate", "pginstance", "shared", endpoint)
-        yield System(Operation(installed, None), cluster, pooler, running)
+        yield System(Operation(installed, None), cluster, pooler, service.replicas)
 
 
 def restart_one(running):

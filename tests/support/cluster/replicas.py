@@ -14,6 +14,7 @@ from http.client import HTTPSConnection
 from metalocal.processes import Process, free_port
 from tests.support.cluster import pod
 from tests.support.cluster.installation import NAMESPACE
+from tests.support.docs.pages import ROOT
 from tests.support.server.process import until
 
 
@@ -51,46 +52,60 @@ class Replica:
                 return response.status == 200
 
 
-class _Service(socketserver.ThreadingTCPServer):
+class Service(socketserver.ThreadingTCPServer):
+    """Gives each connection to a random replica that accepts it."""
+
     allow_reuse_address = daemon_threads = True
 
     def __init__(self, port, replicas):
         super().__init__(("127.0.0.1", port), None)
-        self._ports = [each.port for each in replicas]
+        self.replicas = replicas
+        self._endpoints = replicas
+
+    def route_to(self, replica):
+        """Send all further requests to one replica, also those of clients that are connected."""
+        self._endpoints = [replica]
 
     def finish_request(self, request, _address):
-        for port in random.sample(self._ports, len(self._ports)):
+        endpoints = self._endpoints
+        for replica in random.sample(endpoints, len(endpoints)):
             with (
                 suppress(ConnectionRefusedError),
-                socket.create_connection(("127.0.0.1", port)) as backend,
+                socket.create_connection(("127.0.0.1", replica.port)) as backend,
             ):
-                _relay({request: backend, backend: request})
+                self._relay({request: backend, backend: request}, replica)
                 return
 
-
-def _relay(peers):
-    with suppress(OSError):
-        while True:
-            for source in select.select(list(peers), [], [])[0]:
-                if not (data := source.recv(65536)):
+    def _relay(self, peers, replica):
+        with suppress(OSError):
+            while True:
+                readable, _, _ = select.select(list(peers), [], [], 0.05)
+                if replica not in self._endpoints:
                     return
-                peers[source].sendall(data)
+                for source in readable:
+                    if not (data := source.recv(65536)):
+                        return
+                    peers[source].sendall(data)
 
 
 @contextmanager
-def running(installation, directory, **settings):
+def running(installation, directory, sources=(ROOT, ROOT), **settings):
+    """Run a replica with the code in each of `sources`, and yield their Service."""
     deployment = installation.administrator.get("deployment", NAMESPACE, "-n", NAMESPACE)
     arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
     with pod.running(
         deployment, directory, installation
     ) as first:  # creates the volumes and the token
         environment = {**first.environment, **settings}
-    logs = [directory / f"replica-{number}.log" for number in range(2)]
-    replicas = [Replica(arguments, environment, log, installation.ca_file) for log in logs]
-    with _Service(int(installation.address.rpartition(":")[2]), replicas) as service:
+    replicas = []
+    for number, source in enumerate(sources):
+        variables = {**environment, "PYTHONPATH": str(source)}
+        log = directory / f"replica-{number}.log"
+        replicas.append(Replica(arguments, variables, log, installation.ca_file))
+    with Service(int(installation.address.rpartition(":")[2]), replicas) as service:
         threading.Thread(target=service.serve_forever, daemon=True).start()
         try:
-            yield replicas
+            yield service
         finally:
             service.shutdown()
             for replica in replicas:
