@@ -21,8 +21,13 @@ from tests.support.docs.pages import ROOT
 from tests.support.tools.programs import program
 
 _COPIED = ("charts", "crds", "examples", "metacontroller", "samples")
-KUBECTL_LOG = re.compile(r"^I\d{4} .*\n?", re.MULTILINE)
-"""A line of kubectl's own log, in which a successful `wait` may report that its watch ended."""
+KUBECTL_LOG = re.compile(
+    r'^(?:I\d{4} |E\d{4} .*"Failed to watch".*: context canceled").*\n?', re.MULTILINE
+)
+"""A line of kubectl's own log, in which a successful `wait` may report that its watch ended.
+
+kubectl 1.37 logs that as an error.
+"""
 PROGRESS = re.compile(r"^(Waiting for|Replacing) .*\n", re.MULTILINE)
 """A progress line of `kubectl hooks`."""
 
