@@ -22,7 +22,7 @@ from tests.support.tools.programs import program
 
 _COPIED = ("charts", "crds", "examples", "metacontroller", "samples")
 KUBECTL_LOG = re.compile(
-    r'^(?:I\d{4} |E\d{4} .*"Failed to watch".*: context canceled").*\n?', re.MULTILINE
+    r'^(?:I\d{4} |E\d{4} .*"Failed to watch".*context canceled").*\n?', re.MULTILINE
 )
 """A line of kubectl's own log, in which a successful `wait` may report that its watch ended.
 
