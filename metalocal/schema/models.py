@@ -32,6 +32,7 @@ _QUANTITIES = frozenset(
         *("default", "defaultRequest", "divisor", "hard", "limits", "max", "maxLimitRequestRatio"),
         *("maximumVolumeSize", "min", "overhead", "perContainer", "perPod", "podFixed", "quantity"),
         *("sizeLimit", "step", "tolerance", "used", "validValues"),
+        *("capacityMultiplier", "deviceMultiplier"),
         *("V1CapacityRequirements.requests", "V1ResourceRequirements.requests"),
         "V1VolumeResourceRequirements.requests",
         *("V1Counter.value", "V1DeviceCapacity.value"),
