@@ -19,6 +19,7 @@ from tests.support.accounts.closing import (
 from tests.support.accounts.controller import LOGINS, TENANTS
 from tests.support.accounts.drill import as_velero_restores
 from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.accounts.privileges import close_public_schema
 from tests.support.accounts.restore import point_instance_to, run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import (
@@ -57,6 +58,7 @@ DROP_COPIES = """
 
 @pytest.fixture
 def env(env):
+    close_public_schema(env)
     env.create_ready_login()
     env.events.take()
     return env

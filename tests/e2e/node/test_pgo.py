@@ -207,6 +207,6 @@ def test_script_in_both_spec_field_and_annotation_is_not_run_again(rhino):
     rhino.request(record("field", "rhino"))
     rhino.await_state("InvalidSpec")
 
-    assert rhino.state().endswith("Remove the annotation")
+    assert rhino.state().endswith("remove the annotation")
     assert set(rhino.query("SELECT client FROM run")) == {"psql"}
     assert rhino.get()["status"]["databaseInitSQL"] == "rhino-init-sql"
