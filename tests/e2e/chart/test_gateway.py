@@ -140,8 +140,9 @@ def test_only_the_newer_kubectl_replaces_a_restored_external_secret(admin, users
 
 def test_only_the_newer_kubectl_runs_the_uninstall_script(admin, processes, users, gateway):
     """This is the last test, because it removes the Tenant."""
-    script = commands("Keep everything working")[3]
-    processes["metacontroller"].stop()
+    _, delete_controllers, _, script, *_ = commands("Keep everything working")
+    admin.run_shell(delete_controllers)
+    processes["metacontroller"].start()  # its simulator reads the controllers only at startup
 
     with pytest.raises(AssertionError, match=rf"{REMEDY}\.\\n'\)"):  # the end of stderr
         users["1.33"].run_shell(script)
