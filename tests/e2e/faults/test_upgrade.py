@@ -20,7 +20,7 @@ from tests.support.docs.pages import ROOT
 WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_1)
 """The releases whose later upgrade steps list no logins and no ingestions."""
 TURNS = 3
-"""How often each replica serves in a rollout, which then lasts longer than a minute."""
+"""How often each replica serves in a rollout."""
 
 
 def follow(operation, phase, commit):
