@@ -1,3 +1,3 @@
 """Metacontroller hooks that turn custom resources into databases, credentials and jobs."""
 
-__version__ = "0.11.2"
+__version__ = "0.12.0"
