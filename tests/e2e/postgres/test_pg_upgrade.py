@@ -34,11 +34,14 @@ from tests.support.postgres_versions import LOCAL_UPGRADES, NEWEST, PINNED
 class UpgradableServer(PostgresServer):
     def upgrade(self, version):
         """Run pg_upgrade, and start the new cluster with the old one's configuration."""
+        had_checksums = self.sql("SHOW data_checksums") == [("on",)]
         self._halt(signal.SIGINT)
         old_programs, old_data = self.programs, self._data
         self.programs = programs_of(version)
         self._data = self._home / "new"
         self._create_cluster()
+        if version >= 18 and not had_checksums:  # initdb turns them on, and both must agree
+            self._launch("pg_checksums", "--disable", f"--pgdata={self._data}").finish()
         hba = old_data / "pg_hba.conf"
         hba.write_text(f"local all postgres trust\n{hba.read_text()}")
         for name in ("pg_hba.conf", "postgresql.conf", "server.key", "server.crt"):
