@@ -2,6 +2,8 @@
 
 import json
 from contextlib import ExitStack, contextmanager
+from itertools import product
+from secrets import token_hex
 
 import pytest
 from psycopg.errors import InsufficientPrivilege
@@ -16,11 +18,12 @@ from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import login
 from tests.support.docs import changelog, writers
 from tests.support.docs.pages import ROOT
+from tests.support.server.process import until
 
 WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_1)
 """The releases whose later upgrade steps list no logins and no ingestions."""
 TURNS = 3
-"""How often each replica serves in a rollout."""
+"""How often each replica serves alone in a rollout, and how often both serve together."""
 
 
 def follow(operation, phase, commit):
@@ -175,18 +178,30 @@ def create_writing_login(operation, owner, suffix):
     return Account(operation, operation.await_ready("pglogin", manifests.name(manifest), TEAM))
 
 
-def serve_with(operation, accounts):
-    """Sync the accounts, and then the Instance, which closes the logins that it finds deleted."""
-    for account in accounts:
-        account.operation = operation
-        account.sync_until("Ready")
-    operation.trigger_sync("pginstance", "shared")
+def serve_with(cluster, serving, accounts):
+    """Sync all objects at once, until each replica has synced each, and wait until they are Ready.
+
+    That includes the Instance, whose sync closes the logins that it finds deleted.
+    """
+    admin = cluster.administrator
+    objects = [*(each.found for each in accounts), admin.get("pginstance", "shared")]
+    targets = [f"{each['kind']}/{manifests.name(each)}" for each in objects]
+    pairs = list(product(serving, objects))
+
+    def count_syncs():
+        return [Operation(cluster, replica).syncs(found) for replica, found in pairs]
+
+    def has_synced_each():
+        admin.kubectl("annotate", *targets, "-n", TEAM, "--overwrite", f"resync={token_hex(4)}")
+        return all(now > earlier for now, earlier in zip(count_syncs(), before, strict=True))
+
+    before = count_syncs()
+    until(has_synced_each)
+    admin.kubectl("wait", *targets, "-n", TEAM, "--for=condition=Ready", "--timeout=60s")
 
 
 @pytest.mark.parametrize("commit", [history.PREVIOUS, history.OLDEST])
-def test_old_and_new_replica_serve_in_turn_without_disturbing_applications(
-    cluster, commit, tmp_path
-):
+def test_old_and_new_replica_serve_without_disturbing_applications(cluster, commit, tmp_path):
     admin = cluster.administrator
     previous = tmp_path / "previous"
     previous.mkdir()
@@ -207,10 +222,9 @@ def test_old_and_new_replica_serve_in_turn_without_disturbing_applications(
         before = [each.values() for each in accounts]
         namesake = create_writing_login(operation, owner, "namesake")
 
-        for turn, replica in enumerate([new, old] * TURNS):
-            service.route_to(replica)
-            operation = Operation(cluster, replica)
-            serve_with(operation, [*accounts, namesake])
+        for turn, serving in enumerate([(new,), (old,), (old, new)] * TURNS):
+            service.route_to(*serving)
+            serve_with(cluster, serving, [*accounts, namesake])
             writers.connect(namesake.values(), cluster.postgres.ca_file).close()
             # Each replica deletes a login of the other, and creates some for the other to sync.
             admin.kubectl("delete", *namesake.target, "-n", TEAM)
@@ -220,7 +234,7 @@ def test_old_and_new_replica_serve_in_turn_without_disturbing_applications(
             before.append(added.values())
             applications.append(stack.enter_context(writing(cluster, added)))
         service.route_to(new)
-        serve_with(Operation(cluster, new), [*accounts, namesake])
+        serve_with(cluster, [new], [*accounts, namesake])
         for application in applications:
             application.await_write()
 

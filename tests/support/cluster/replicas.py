@@ -62,9 +62,9 @@ class Service(socketserver.ThreadingTCPServer):
         self.replicas = replicas
         self._endpoints = replicas
 
-    def route_to(self, replica):
-        """Send all further requests to one replica, also those of clients that are connected."""
-        self._endpoints = [replica]
+    def route_to(self, *replicas):
+        """Send all further requests to these replicas, also those of clients that are connected."""
+        self._endpoints = replicas
 
     def finish_request(self, request, _address):
         endpoints = self._endpoints
