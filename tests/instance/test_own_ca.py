@@ -504,7 +504,7 @@ def test_move_changes_address_and_ca_together(separate, successor, order):
 @pytest.mark.exhaustive
 def test_rollback_by_the_changelogs_step_changes_no_secret(separate, authority):
     env = separate
-    call = hooks_of(env, history.PREVIOUS, env.directory)
+    call = hooks_of(env, history.V0_11_2, env.directory)
     set_ca_file(env, ca_of(authority))
     name_source(env, None)
     propagate(env)

@@ -10,13 +10,14 @@ from tests.support.docs.pages import ROOT
 from tests.support.missing import require
 
 ROOT_COMMIT = "cb8b202a8dc8d1762036b5942d4049cd439aff6e"
-PREVIOUS = "4f4affa9"
+PREVIOUS = "8d036f73"
 """The latest release."""
 OLDEST = "458ac60e"
 """The oldest release that upgrades to this one directly."""
+V0_11_2 = "4f4affa9"
 V0_11_1 = "82d180a1"
-UPGRADED = (PREVIOUS, V0_11_1, "f008b548", OLDEST)
-"""Each release that does: 0.11.2, 0.11.1, 0.11.0 and 0.10.9."""
+UPGRADED = (PREVIOUS, V0_11_2, V0_11_1, "f008b548", OLDEST)
+"""Each release that does: 0.12.0, 0.11.2, 0.11.1, 0.11.0 and 0.10.9."""
 
 
 def require_commit(commit: str) -> None:

@@ -190,8 +190,8 @@ def test_adoption_during_the_closing_loses_no_later_session(env, monkeypatch):
 
 
 @pytest.mark.exhaustive
-def test_login_that_the_previous_release_has_adopted_is_spared(env, tmp_path):
-    history.export(history.PREVIOUS, tmp_path, "hooks", "crds")
+def test_login_that_0_11_2_has_adopted_is_spared(env, tmp_path):
+    history.export(history.V0_11_2, tmp_path, "hooks", "crds")
     delete_without_finalizer(env)
     env.make_login()
     command = [

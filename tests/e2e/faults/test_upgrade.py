@@ -20,7 +20,7 @@ from tests.support.docs import changelog, writers
 from tests.support.docs.pages import ROOT
 from tests.support.server.process import until
 
-WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_1)
+WITHOUT_LISTINGS = (history.PREVIOUS, history.V0_11_2, history.V0_11_1)
 """The releases whose later upgrade steps list no logins and no ingestions."""
 TURNS = 3
 """How often each replica serves alone in a rollout, and how often both serve together."""
@@ -270,7 +270,7 @@ def test_listings_after_0_11_2_name_only_the_objects_that_they_concern(cluster):
         )
 
     phases = ("Security first", "Before the upgrade")
-    listed = [line for each in phases for line in follow(cluster, each, history.PREVIOUS)]
+    listed = [line for each in phases for line in follow(cluster, each, history.V0_11_2)]
     admin.kubectl("delete", "pglogin,druidin,pod", "--all", "-n", namespace, "--wait=false")
 
     names = [word for line in listed for word in line.split() if word.startswith("listed/")]
