@@ -14,6 +14,7 @@ from tests.e2e.chart.released import (
     settings,
 )
 from tests.e2e.chart.rendering import CHART
+from tests.support import history
 
 DIRECTORY = "/etc/database-hooks/ca"
 VALUES = f"""
@@ -32,6 +33,7 @@ UPGRADE = ("helm", "upgrade", "database-hooks", CHART, *HERE)
 @pytest.fixture
 def values(admin, authority, tmp_path):
     """Install a release that has those values, and yield the file with its values."""
+    history.require_commit(OLDEST.name)  # skip before anything is created
     path = tmp_path / "values.yaml"
     path.write_text(VALUES)
     ca = f"--from-file=postgresql.crt={authority.ca_file}"
