@@ -1,150 +1,179 @@
-"""The tables that pg_dump saw as empty, because they were rewritten while it was starting.
+"""Run pg_dump, and stop it if it would read other rows than those of its snapshot.
 
-pg_dump takes its snapshot before it locks the tables. That snapshot sees no row of a table that is
-rewritten in between: by REPACK (CONCURRENTLY), by ALTER TABLE, by TRUNCATE and a reload in one
-transaction, or by another table that takes its name. A queue that was truncated, and refilled by
-later transactions, also has a new file and no rows in the archive, but it really was empty.
+pg_dump takes its snapshot before it locks the tables, and copies them by name. So it misses the
+rows of a table that is truncated, rewritten or replaced in between, or whose schema is replaced at
+any time. A second session exports the snapshot, watches each table until pg_dump has locked it, and
+watches the schemas to the end.
+
+That session must keep no lock on a table: pg_dump would queue behind a statement that waits for
+that lock, and the server would see no deadlock.
 """
 
-import re
-from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from hooks.core.text import statement
-from hooks.plugin.data import archive, database
-from hooks.plugin.data.workspace import Workspace
+from hooks.core.text import printable
+from hooks.plugin.data import charset, database
+from hooks.plugin.data.workspace import Result, Workspace
 
-_TABLES = "pg_class c WHERE oid >= 16384 AND relkind = 'r' AND relpersistence <> 't'"
-# pg_relation_size locks each table for a moment, so it waits for a rewrite that has begun.
-# Another table can be filled during that wait, so the empty ones are found in a second pass.
-_AWAIT = f"""
-    DO $$ BEGIN
-        PERFORM pg_relation_size(oid) FROM {_TABLES};
-        PERFORM set_config('hooks.without_pages', coalesce((
-            SELECT jsonb_object_agg(oid, true) FILTER (WHERE pg_relation_size(oid) = 0)
-            FROM {_TABLES})::text, '{{}}'), false);
-    END $$;
-"""  # noqa: S608  constants
-# The definition omits what TRUNCATE and VACUUM change.
-_DESCRIBE = f"""
-    SELECT oid, hashtextextended(relnamespace || '.' || relname, 0), relfilenode,
-        hashtextextended(concat(
-            to_jsonb(c) - '{{relfilenode, relpages, reltuples, relallvisible, relallfrozen,
-                relfrozenxid, relminmxid}}'::text[],
-            ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid ORDER BY attnum)), 0),
-        coalesce((SELECT current_setting('hooks.without_pages', true)::jsonb) ? oid::text, false)
-    FROM {_TABLES}
-"""  # noqa: S608  constants
-# The transaction that wrote the file also wrote the rows in pg_class of the table, its indexes and
-# its TOAST table.
-# The table is locked before those are read, so that all of them belong to the same file.
-# Comparing ages would take a queue's rows for reloaded if their transaction began before TRUNCATE.
-_WITH_REWRITTEN_ROWS = """
-    DO $$ DECLARE t regclass; is_redefined boolean; has_rows boolean; lines text := ''; BEGIN
-        FOREACH t IN ARRAY current_setting('hooks.changed')::oid[] LOOP
-            CONTINUE WHEN coalesce(pg_relation_size(t), 0) = 0;
-            EXECUTE format('LOCK ONLY %s IN ACCESS SHARE MODE', t);
-            is_redefined := t = ANY (current_setting('hooks.redefined')::oid[]);
-            EXECUTE format('SELECT EXISTS (SELECT FROM ONLY %s WHERE $1 OR xmin = ANY ($2))', t)
-                INTO has_rows USING is_redefined, ARRAY(
-                    SELECT xmin FROM pg_class WHERE oid = ANY (
-                        t::oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = t)
-                        || (SELECT reltoastrelid FROM pg_class WHERE oid = t)));
-            IF has_rows THEN
-                lines := concat(lines, t::oid, ' ',
-                    regexp_replace(t::text, '[[:cntrl:]]', '?', 'g'), chr(10));
-            END IF;
-        END LOOP;
-        PERFORM set_config('hooks.rewritten', lines, false);
-    END $$;
-    SELECT current_setting('hooks.rewritten')
+TABLES = """
+    pg_class c WHERE oid >= 16384 AND relkind IN ('r', 'p') AND relpersistence <> 't'
+        AND oid NOT IN (
+            SELECT objid FROM pg_depend WHERE (classid, deptype) = ('pg_class'::regclass, 'e')
+            EXCEPT SELECT unnest(extconfig) FROM pg_extension)
 """
-_NAMED = re.compile(r"^(\d+) (.*)", re.M)
-"""Matches `16390 public.orders`."""
-_ROWS = re.compile(r"^(\d+); 0 (\d+) TABLE DATA ", re.M)
-"""Matches `3456; 0 16390 TABLE DATA public orders app`, with the entry's ID and the table's OID."""
-_PROBLEM = "cannot check whether a table was rewritten during the dump"
+"""The tables that pg_dump reads. Of an extension's tables, it copies only those in extconfig."""
+
+# Another file, name or schema gives the row in pg_class another xmin. A renamed column does not.
+_VERSION = """
+    hashtextextended(concat(c.xmin, ARRAY(
+        SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum)), 0)
+"""
+# `sightings` is the number of checks that must find the table locked. pg_dump keeps the lock on an
+# extension's table only once it copies it, and takes it for a moment before, to read a default.
+_WATCHED_TABLES = f"""
+    SELECT oid AS id, format('%s.%I', relnamespace::regnamespace, relname) AS name,
+        {_VERSION} AS version,
+        CASE WHEN oid IN (SELECT unnest(extconfig) FROM pg_extension) THEN 2 ELSE 1 END AS sightings
+    FROM {TABLES}
+"""  # noqa: S608  constants
+_WATCHED_SCHEMAS = f"""
+    SELECT oid AS id, nspname AS name, false AS was_being_dropped FROM pg_namespace
+    WHERE oid IN (SELECT relnamespace FROM {TABLES})
+"""  # noqa: S608  constants
+# pg_relation_size locks each table for a moment, so it waits for a rewrite that has begun.
+# Each check needs a new snapshot, so the lists are recorded in the statement that exports its own.
+_EXPORT = f"""{database.SESSION}
+    DO $$ BEGIN PERFORM pg_relation_size(oid) FROM {TABLES}; END $$;
+    BEGIN ISOLATION LEVEL READ COMMITTED;
+    SELECT pg_export_snapshot() WHERE 2 = num_nonnulls(
+        set_config('hooks.tables', to_json(ARRAY(
+            SELECT t FROM ({_WATCHED_TABLES}) t))::text, true),
+        set_config('hooks.schemas', to_json(ARRAY(
+            SELECT s FROM ({_WATCHED_SCHEMAS}) s))::text, true));
+"""  # noqa: S608  constants
+
+_RECORDED_TABLES = """
+    json_to_recordset(current_setting('hooks.tables')::json)
+        t (id oid, name text, version bigint, sightings int)
+"""
+_RECORDED_SCHEMAS = """
+    json_to_recordset(current_setting('hooks.schemas')::json)
+        s (id oid, name name, was_being_dropped boolean)
+"""
+_LOCKS = """
+    SELECT locktype, database, relation, classid, objid, mode, granted,
+        pid = pg_backend_pid() AS is_own,
+        pid IN (
+            SELECT pid FROM pg_stat_activity
+            WHERE application_name = current_setting('application_name')
+                AND usename = session_user AND pid <> pg_backend_pid()) AS is_of_dump
+    FROM pg_locks
+    WHERE database IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+"""
+# The locks are read first: a table that is locked, and still unchanged after that, stays so.
+# A DROP SCHEMA waits for pg_dump, so it can commit just before the last check, and is harmless.
+_FIND_CHANGE = f"""
+    DO $$ DECLARE locked oid[]; being_dropped oid[]; changed text; BEGIN
+        PERFORM pg_stat_clear_snapshot();
+        SELECT array_agg(relation) FILTER (WHERE is_of_dump AND locktype = 'relation'),
+            array_agg(objid) FILTER (
+                WHERE classid = 'pg_namespace'::regclass AND mode = 'AccessExclusiveLock')
+        INTO locked, being_dropped FROM ({_LOCKS}) l WHERE granted;
+
+        SELECT format('the table %s', name) INTO changed FROM {_RECORDED_TABLES}
+        WHERE version IS DISTINCT FROM (SELECT {_VERSION} FROM pg_class c WHERE oid = id)
+        UNION ALL
+        SELECT format('the schema %I', name) FROM {_RECORDED_SCHEMAS}
+        WHERE EXISTS (SELECT FROM pg_namespace WHERE (oid = id) <> (nspname = name))
+            AND (NOT was_being_dropped OR id IN (SELECT oid FROM pg_namespace))
+        LIMIT 1;
+        PERFORM set_config('hooks.changed', coalesce(changed, ''), true);
+
+        PERFORM set_config('hooks.tables', to_json(ARRAY(
+            SELECT rest FROM (
+                SELECT id, name, version,
+                    sightings - (id IN (SELECT unnest(locked)))::int AS sightings
+                FROM {_RECORDED_TABLES}) rest
+            WHERE sightings > 0))::text, true);
+        PERFORM set_config('hooks.schemas', to_json(ARRAY(
+            SELECT rest FROM (
+                SELECT id, name, id IN (SELECT unnest(being_dropped))
+                    OR was_being_dropped AND id NOT IN (SELECT oid FROM pg_namespace)
+                    AS was_being_dropped
+                FROM {_RECORDED_SCHEMAS}) rest))::text, true);
+    END $$;
+    SELECT translate(current_setting('hooks.changed'), chr(10), '?');
+"""  # noqa: S608  constants
+# This session keeps its locks on the catalogs, and pg_dump needs those too, even to connect. If it
+# lacks one for which a statement such as VACUUM FULL is waiting, none of the three can go on.
+_FIND_BLOCKED_CATALOG = f"""
+    WITH locks AS ({_LOCKS})
+    SELECT coalesce(min(format('the catalog %s', relation::regclass)), '') FROM locks
+    WHERE NOT granted AND mode = 'AccessExclusiveLock' AND relation IN (
+        SELECT relation FROM locks WHERE is_own
+        EXCEPT SELECT relation FROM locks WHERE is_of_dump AND granted);
+"""  # noqa: S608  constants
+_PAUSE = "SELECT least(1, extract(epoch FROM clock_timestamp() - now()) / 10)::numeric(4, 3);"
+"""The seconds until the next check. At first they are few, to see the locks of a short dump."""
+
+# Each request has a reply of one line. The subshell takes the SIGPIPE if the session was lost.
+# The shell pauses, and not the server, so that the session ends at once if the job is killed.
+# With SQL_ASCII, the server converts no name, which could fail.
+# An archive that is written to a pipe lacks the offsets that a parallel restore needs.
+# The archive repeats the session's standard_conforming_strings, and PostgreSQL 19 refuses `off`.
+_DUMP = r"""
+export_snapshot=$1 find_change=$2 find_blocked_catalog=$3 pause=$4
+export LC_ALL=C PGOPTIONS="$PGOPTIONS -c standard_conforming_strings=on"
+ask() {
+    reply=
+    (printf '%s\n' "$1" >&3) 2>/dev/null && read -r reply <&4
+}
+finds_nothing() {
+    ask "$1" && [ -z "$reply" ]
+}
+watch() {
+    while kill -0 $dump 2>/dev/null; do
+        finds_nothing "$find_change" && finds_nothing "$find_blocked_catalog" || return
+        ask "$pause" && sleep "$reply" || return
+    done
+    finds_nothing "$find_change"
+}
+
+rm -f archive requests replies && mkfifo requests replies || exit
+PGCLIENTENCODING=SQL_ASCII psql -wXqAt -v ON_ERROR_STOP=1 <requests >replies &
+exec 3>requests 4<replies
+ask 'SHOW server_encoding;' && encoding=$reply && ask "$export_snapshot" || exit
+pg_dump --no-password --format=custom --file=archive --snapshot="$reply" 3>&- 4<&- &
+dump=$!
+if watch; then
+    wait $dump
+    code=$?
+else
+    kill $dump 2>/dev/null
+    printf '%s %s' "$encoding" "$reply"
+    code=1
+fi
+exec 3>&-
+wait
+exit $code
+"""
 
 
-class Table(NamedTuple):
-    """A table's OID, and tokens that change with its name, its file and its definition.
+class Attempt(NamedTuple):
+    """One run of pg_dump.
 
     Attributes:
-        is_empty: its file had no page; only `await_tables` finds that out.
+        changed: what has made it stop, such as `the table public.orders`; empty if nothing has.
     """
 
-    oid: str
-    name: str
-    file: str
-    definition: str
-    is_empty: bool = False
+    result: Result
+    changed: str
 
 
-class Change(NamedTuple):
-    """A table with another file.
-
-    Attributes:
-        dumped_oid: the OID by which an archive may know it.
-        is_redefined: whether more than its file has changed, which a queue's TRUNCATE does not do.
-    """
-
-    dumped_oid: str
-    oid: str
-    is_redefined: bool
-
-
-def await_tables(workspace: Workspace) -> list[Table]:
-    """Wait for the rewrites that hold a table's lock, and then describe all tables."""
-    return _read(workspace, _AWAIT + _DESCRIBE, problem="the dump failed")
-
-
-def changes(before: Sequence[Table], after: Sequence[Table]) -> Iterator[Change]:
-    """Yield the tables that are new or have a new file, or that have taken another's name."""
-    by_oid = {each.oid: each for each in before}
-    by_name = {each.name: each for each in before}
-    for table in after:
-        own = by_oid.get(table.oid)
-        if own is None:
-            yield Change(table.oid, table.oid, is_redefined=False)
-        elif own.file != table.file:
-            is_redefined = own.definition != table.definition
-            # A staging table that is loaded at any time during the dump has lost nothing.
-            if is_redefined or not own.is_empty:
-                yield Change(table.oid, table.oid, is_redefined=is_redefined)
-        namesake = by_name.get(table.name)
-        if namesake and namesake.oid != table.oid:
-            yield Change(namesake.oid, table.oid, is_redefined=True)
-
-
-def emptied(workspace: Workspace, before: Sequence[Table]) -> list[str]:
-    """Name the tables that were rewritten with rows, and have none in the file `archive`."""
-    changed = list(changes(before, _read(workspace, _DESCRIBE, problem=_PROBLEM)))
-    if not changed:
-        return []
-    # Only the archive's tables are read: the owner may lack access to others.
-    dumped = {each.dumped_oid for each in changed}
-    listed = workspace.read("pg_restore -l archive", problem=_PROBLEM)
-    entries = {id_: oid for id_, oid in _ROWS.findall(listed) if oid in dumped}
-    without_rows = entries.keys() - archive.with_rows(workspace, list(entries))
-    empty = {entries[id_] for id_ in without_rows}
-    suspects = [each for each in changed if each.dumped_oid in empty]
-    return sorted(_with_rewritten_rows(workspace, suspects)) if suspects else []
-
-
-def _read(workspace: Workspace, query: str, *, problem: str) -> list[Table]:
-    lines = database.query(workspace, query, problem=problem).splitlines()
-    rows = (line.split("|") for line in lines)
-    return [Table(oid, name, file, form, empty == "t") for oid, name, file, form, empty in rows]
-
-
-def _with_rewritten_rows(workspace: Workspace, changed: Sequence[Change]) -> list[str]:
-    """Return the names of those tables whose rows can come from a rewrite."""
-    oids = _array({each.oid for each in changed})
-    redefined = _array({each.oid for each in changed if each.is_redefined})
-    settings = statement(t"SET hooks.changed = {oids:l}; SET hooks.redefined = {redefined:l};")
-    lines = database.query(workspace, settings + _WITH_REWRITTEN_ROWS, problem=_PROBLEM)
-    return [name for _, name in _NAMED.findall(lines)]
-
-
-def _array(oids: set[str]) -> str:
-    return f"{{{','.join(sorted(oids))}}}"
+def attempt_dump(workspace: Workspace) -> Attempt:
+    """Write the file `archive`, which has the rows of one snapshot if the result is a success."""
+    output = bytearray()
+    requests = _EXPORT, _FIND_CHANGE, _FIND_BLOCKED_CATALOG, _PAUSE
+    result = workspace.run(_DUMP, *requests, write=output.extend)
+    encoding, _, changed = output.decode(errors="surrogateescape").partition(" ")
+    return Attempt(result, printable(charset.received(changed, encoding)))
