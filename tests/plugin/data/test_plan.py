@@ -11,6 +11,7 @@ from hooks.plugin.data import plan, privileges, transaction
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script
+from hooks.plugin.data.server_errors import last_error
 from hooks.plugin.kubectl import Failure
 from tests.support.docs.quotes import assert_quoted
 from tests.support.postgres.sqlstates import CHECK_VIOLATION, DISK_FULL, UNDEFINED_FUNCTION
@@ -493,7 +494,8 @@ def test_long_list_of_harmless_omissions_is_summarized():
     },
 )
 def test_failed_statement_gets_an_option_only_for_its_object(statement, state, has_option):
-    advice = transaction.remedies(of(TABLE, POLICY), statement, f"ERROR:  {state}: failed")
+    error = last_error(f"ERROR:  {state}: failed")
+    advice = transaction.remedies(of(TABLE, POLICY), statement, error)
     assert ("--exclude" in "".join(advice)) is has_option
 
 
@@ -524,7 +526,7 @@ def test_excluding_a_table_is_offered_last_and_names_the_lost_rows(used, options
 
 
 def test_option_for_a_failed_table_names_the_lost_rows():
-    error = f"ERROR:  {CHECK_VIOLATION}: failed"
+    error = last_error(f"ERROR:  {CHECK_VIOLATION}: failed")
     advice, _note = transaction.remedies(of(TABLE), "COPY s.t (a) FROM stdin", error)
     assert advice.endswith(WITHOUT_ROWS)
 
@@ -534,7 +536,7 @@ LEGACY_STRINGS = ["standard_conforming_strings", "escape_string_warning"]
 
 def test_column_option_of_a_newer_minor_release_advises_another_image():
     statement = "ALTER TABLE ONLY s.t ALTER COLUMN a SET (pg_attver=22161880)"
-    error = 'ERROR:  22023: unrecognized parameter "pg_attver"'
+    error = last_error('ERROR:  22023: unrecognized parameter "pg_attver"')
     table = replace(TABLE, statements=(statement,))
     advice = "\n".join(transaction.remedies(of(table), statement, error))
     assert "--image" in advice
@@ -559,7 +561,7 @@ def test_setting_is_advised_only_if_the_target_accepts_it(assignment, parameters
 
 
 def test_legacy_string_literals_advise_another_dump():
-    error = "ERROR:  0A000: non-standard string literals are not supported"
+    error = last_error("ERROR:  0A000: non-standard string literals are not supported")
     (advice,) = transaction.remedies(of(TABLE), "SET standard_conforming_strings = off", error)
     assert "dump again" in advice
 
@@ -571,7 +573,9 @@ def test_missing_setting_is_documented():
 
 def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():
     indexes = (single("INDEX", each, f"CREATE INDEX {each}", parents=("f()",)) for each in "ab")
-    error = 'ERROR:  42883: function public.g() does not exist\nCONTEXT:  SQL function "f"'
+    error = last_error(
+        'ERROR:  42883: function public.g() does not exist\nCONTEXT:  SQL function "f"'
+    )
     advice = "".join(transaction.remedies(of(FUNCTION, *indexes), "CREATE INDEX a", error))
     assert "--exclude 'INDEX public.b'" in advice
     assert "search path" not in advice
