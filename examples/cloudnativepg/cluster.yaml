@@ -6,7 +6,7 @@ metadata:
   namespace: databases
 spec:
   instances: 2
-  imageName: ghcr.io/cloudnative-pg/postgresql:17
+  imageName: ghcr.io/cloudnative-pg/postgresql:17-standard-trixie
   storage:
     size: 1Gi
   smartShutdownTimeout: 5

@@ -54,7 +54,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: openbao
-          image: quay.io/openbao/openbao:2.7.2
+          image: quay.io/openbao/openbao:2.7.4
           command: [bao, server, -config=/openbao/config/openbao.hcl]
           env:
             - name: BAO_ADDR
