@@ -28,14 +28,6 @@ READY = {
 }
 
 
-@pytest.fixture(autouse=True)
-def _sigint_of_a_foreground_job():
-    """A shell script's background job, such as `make test &`, inherits an ignored SIGINT."""
-    inherited = signal.signal(signal.SIGINT, signal.default_int_handler)
-    yield
-    signal.signal(signal.SIGINT, inherited)
-
-
 @pytest.fixture
 def kubectl():
     found = installed("database-hooks")
@@ -110,8 +102,9 @@ def test_interruption_during_the_creation_still_deletes(kubectl):
     assert signal.getsignal(signal.SIGINT) is handler
 
 
-def test_ignored_signal_does_not_interrupt(kubectl):
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
+def test_ignored_signal_does_not_interrupt(kubectl, request):
+    previous = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    request.addfinalizer(lambda: signal.signal(signal.SIGINT, previous))
     kubectl.before["create"] = lambda: signal.raise_signal(signal.SIGINT)
     kubectl.between_polls = lambda: change(kubectl, status=READY)
     problems, left = run(kubectl)

@@ -2,7 +2,6 @@
 
 import os
 import re
-import signal
 import subprocess
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -50,8 +49,6 @@ def shell(command, cwd=ROOT):
 def local_server(hooks, directory, **environment):
     """Run the command `hooks` in a directory, until it has printed its example."""
     log = directory / "server.log"
-    # A background job ignores SIGINT, and a child would inherit that.
-    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
     with log.open("w") as errors:
         process = subprocess.Popen(
             [*hooks, "serve", "--local", "--port=0"],
@@ -61,7 +58,6 @@ def local_server(hooks, directory, **environment):
             stderr=errors,
             text=True,
         )
-    signal.signal(signal.SIGINT, previous)
     with process:
         try:
             example = next((line.strip() for line in process.stdout if "curl" in line), "")

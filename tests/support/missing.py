@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from hooks_demo.servers import postgres, programs
+from tests.support.interruptions import outside_of_the_time_limit
 
 _ATTEMPTS = pytest.StashKey[str]()
 """A directory that the workers share, with the result of each download."""
@@ -60,7 +61,7 @@ def _download_once(config, download, package, prefix, python):
     if prefix.parent != programs.cache_directory():  # a test of downloading
         return download(package, prefix, python)
     attempt = Path(config.stash[_ATTEMPTS], prefix.name)
-    with attempt.open("a") as file:
+    with outside_of_the_time_limit(), attempt.open("a") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         cause = attempt.read_text() or download(package, prefix, python)
         attempt.write_text(cause or "")

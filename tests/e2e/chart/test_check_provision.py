@@ -180,9 +180,9 @@ def test_team_can_provision_with_its_own_permissions(running):
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_run_leaves_nothing(running, number):
     running.processes["external-secrets"].stop()  # so the Tenant cannot become Ready
+    command = ["kubectl", "hooks", "check", *PROVISION]
     with subprocess.Popen(
-        # A shell's background job would inherit an ignored SIGINT.
-        ["/usr/bin/env", "--default-signal", "kubectl", "hooks", "check", *PROVISION],
+        command,
         env=running.admin.environment,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

@@ -51,12 +51,8 @@ def interrupted(team, number=signal.SIGINT):
         until(lambda: blocked(team))
         signal.pthread_kill(threading.main_thread().ident, number)
 
-    previous = signal.signal(number, lambda *_: None)  # a background job ignores SIGINT
-    try:
-        with meanwhile(send):
-            yield
-    finally:
-        signal.signal(number, previous)
+    with meanwhile(send):
+        yield
 
 
 @pytest.mark.matrix

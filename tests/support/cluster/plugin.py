@@ -1,7 +1,6 @@
 """Installs the kubectl plugin for an administrator, with a stand-in for `kubectl exec`."""
 
 import shlex
-import signal
 import subprocess
 import sys
 import tomllib
@@ -66,12 +65,10 @@ def use_local_processes(directory: Path, ca_file: Path, source: Path = ROOT) -> 
 @contextmanager
 def started(admin, *words, **streams):
     """Yield an administrator's `kubectl hooks`, in a process group of its own."""
-    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a job may ignore it
     command = ["kubectl", "hooks", *words]
     options = {"env": admin.environment, "cwd": admin.checkout, "start_new_session": True}
     piped = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     with subprocess.Popen(command, text=True, **options, **piped | streams) as ran:
-        signal.signal(signal.SIGINT, previous)
         try:
             yield ran
         finally:
