@@ -77,9 +77,8 @@ def test_statement_on_a_catalog_that_pg_dump_has_locked_repeats_nothing(team):
 
 @pytest.mark.matrix
 def test_short_timeouts_of_the_role_end_neither_session(team):
-    timeouts = team.env.query_column(
-        "SELECT name FROM pg_settings WHERE name ~ '^(statement|lock|transaction|idle_.*)_timeout$'"
-    )
+    pattern = "^(statement|lock|transaction|idle_.*session)_timeout$"
+    timeouts = team.env.query_column("SELECT name FROM pg_settings WHERE name ~ %s", pattern)
     team.env.as_superuser(*(f"ALTER ROLE {team.source} SET {each} = '1s'" for each in timeouts))
     stages = Stages(team)
 
