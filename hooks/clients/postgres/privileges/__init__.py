@@ -8,6 +8,9 @@ not reach. `applied` is the registry's record of the result. `catalog` sends up 
    level that the login should have. Every grant and revocation follows from this statement.
 2. `needs`, with `views` and `routines`, finds what those objects use. It only leads to advice.
 
+`keys` passes the spec's names to both. `raw_names` repeats a read if a name in the database does
+not convert to UTF-8.
+
 `OFFSET 0` in these statements never changes a result. It keeps the planner from merging a subquery
 into the query around it. A correlated subquery then remains one index lookup per row, instead of a
 join that can scan a whole catalog, and its expressions are computed once, instead of at each use.

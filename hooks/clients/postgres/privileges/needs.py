@@ -30,10 +30,10 @@ _LISTED_COMMANDS = f"""
     FROM (
         SELECT c.oid, (%(listed)s::jsonb ->> key)::int AS of_schema,
             CASE WHEN %(listed)s::jsonb ? key THEN (%(listed)s::jsonb
-                ->> (key || '.' || encode(convert_to(relname::text, 'UTF8'), 'hex')))::int END
+                ->> (key || '.' || encode(textsend(relname::text), 'hex')))::int END
                 AS of_table
         FROM pg_class c, LATERAL (
-            SELECT encode(convert_to(nspname::text, 'UTF8'), 'hex') AS key FROM pg_namespace
+            SELECT encode(textsend(nspname::text), 'hex') AS key FROM pg_namespace
             WHERE %(listed)s::jsonb <> '{{}}' AND oid = relnamespace
             UNION ALL SELECT '' WHERE %(listed)s::jsonb = '{{}}' OFFSET 0) s
         WHERE c.oid = relation AND relpersistence <> 't' AND relkind = ANY('{{r,p,v,f}}')
