@@ -198,6 +198,7 @@ def test_login_is_narrowed_created_and_deleted_beside_such_an_object(env, databa
     assert env.login_resources() == set()
 
 
+@pytest.mark.matrix
 @pytest.mark.variants("exhaustive")
 @EVERY_ENCODING
 def test_such_a_table_is_granted_and_revoked_also_in_an_open_transaction(env, database):

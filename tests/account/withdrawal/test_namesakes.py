@@ -180,10 +180,10 @@ def test_repeated_adoption_completes_an_interrupted_retirement(env, stack, login
     assert_locked_out(leaver)
 
     code, output = adopt(env, "--apply", "retained")
+    assert_locked_out(leaver)
     namesake.reconcile()
 
     assert code == 0, output
-    assert_locked_out(leaver)
     assert namesake.works(current)
 
 
