@@ -14,7 +14,7 @@ from metalocal.cluster.memory import MemoryCluster
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.shell import Shell
 from tests.support.druid.builders import spec
-from tests.support.druid.environment import BATCH, NAMESPACE, SQL, edited
+from tests.support.druid.environment import BATCH, HADOOP, NAMESPACE, SQL, edited
 from tests.support.tables import rows
 
 APPEND = edited(BATCH, "spec", "ioConfig", "appendToExisting", value=True)
@@ -161,10 +161,46 @@ def test_batch_appends_if_it_combines_its_own_rows_with_others(source, expected)
     assert spec("native-batch", reading(source)).appends is expected
 
 
+PATHS = {"type": "static", "paths": "hdfs://archive/parcels/late.json"}
+
+
+def stored_rows(datasource="parcel_scans_archive", **fields):
+    selection = {"dataSource": datasource, "intervals": ["2026/2027"], **fields}
+    return {"type": "dataSource", "ingestionSpec": selection}
+
+
+def multi(*children):
+    return {"type": "multi", "children": list(children)}
+
+
+def hadoop_reading(source):
+    return edited(HADOOP, "spec", "ioConfig", "inputSpec", value=source)
+
+
+@rows(
+    ("source", "expected"),
+    {
+        "own rows and files": (multi(stored_rows(), PATHS), True),
+        "own rows and another datasource": (multi(stored_rows("staging"), stored_rows()), True),
+        "null segments": (multi(stored_rows(segments=None), PATHS), True),
+        "listed segments": (multi(stored_rows(segments=[{"version": "1"}]), PATHS), False),
+        "files": (PATHS, False),
+        "reindexing": (stored_rows(), False),
+        "only own rows": (multi(stored_rows(), stored_rows(intervals=["2025/2026"])), False),
+        "only other rows": (multi(stored_rows("staging"), PATHS), False),
+        "malformed child": (multi({"type": "dataSource", "ingestionSpec": 1}, PATHS), False),
+        "malformed list": ({"type": "multi", "children": "files"}, False),
+    },
+)
+def test_hadoop_task_appends_if_it_combines_its_own_rows_with_others(source, expected):
+    assert spec("index-hadoop", hadoop_reading(source)).appends is expected
+
+
 @rows(
     ("text", "type_"),
     {
         "combining": (reading(combining(OWN, FILES)), "native-batch"),
+        "Hadoop": (hadoop_reading(multi(stored_rows(), PATHS)), "index-hadoop"),
         "after a comment": (json.dumps({"query": "// a\r" + json.loads(INSERT)["query"]}), "sql"),
     },
 )
