@@ -37,7 +37,8 @@ _AFTER_PASSWORD = re.compile(
     password\s*+=?\s*+(?:
         ''(?P<doubled>[^'\s][^']*+)'' | E'(?P<escaped>(?:[^'\\]|''|\\.)++)
         | (?:U&)?'(?P<single>(?:[^']|'')++) | (?P<tag>\$\w*+\$)(?P<dollar>(?s:.*?))(?:(?P=tag)|\Z))
-    | password\s*+(?!=>(?:\s|[\w&]*+'))=\s*+(?:"(?P<double>[^"\n]++) | (?P<bare>[^\s"'&;,\\]++))
+    | password\s*+(?!=>(?:\s|[\w&\\]*+['"]))
+      =\s*+(?:"(?P<double>[^"\n]++) | (?P<bare>[^\s"'&;,\\]++))
     """
 )
 _VALUES = ("doubled", "escaped", "single", "dollar", "double", "bare")
@@ -45,7 +46,7 @@ _LINE = re.compile(r"(?m)^([ \t-]*+([\w.-]++)[ \t]*+[:=][ \t]*+)([^\s{\[|>][^\r\
 """A line of YAML or of a properties file, with a scalar value."""
 _TEMPLATE = re.compile(r"""["']?(\{\{ *\.|\$[({])""")
 _BLOCK = re.compile(r"(?m)^[ \t-]*+([\w.-]++):[ \t\r]*+$")
-"""A line of YAML that opens a map."""
+"""A line of YAML that opens a map or a list."""
 
 _URL = re.compile(r'://(?:[^\s"\\]|\\++(?![nrt"]))++')
 """Includes any further URL, which may be the value of a parameter. In JSON, an escape ends it."""
@@ -69,10 +70,12 @@ class FreeForm:
 
     Attributes:
         maps: matches their names.
+        lists: matches the names of the lists of such maps.
         harmless: matches the keys whose values are kept.
     """
 
     maps: re.Pattern[str]
+    lists: re.Pattern[str]
     harmless: re.Pattern[str]
 
 
@@ -111,10 +114,14 @@ class Masker:
             return "public" if self._free_form.harmless.fullmatch(name) else "free-form"
         if _is_secret(name, inside=outer == "secret"):
             return "secret"
-        return "free-form" if is_map and self._is_free_form(name) else "public"
+        return "free-form" if self._is_free_form(name, is_map=is_map) else "public"
 
-    def _is_free_form(self, name: str) -> bool:
-        return self._free_form is not None and self._free_form.maps.fullmatch(name) is not None
+    def _is_free_form(self, name: str, *, is_map: bool) -> bool:
+        if self._free_form is None:
+            return False
+        if is_map and self._free_form.maps.fullmatch(name):
+            return True
+        return self._free_form.lists.fullmatch(name) is not None
 
     def _string(self, text: str, place: _Place, depth: int = 0) -> str:
         if place != "public":
@@ -168,7 +175,7 @@ class Masker:
 
     def _lines(self, text: str) -> str:
         """Mask YAML or properties. Nesting is not tracked: one free-form map affects every line."""
-        has_map = any(map(self._is_free_form, _BLOCK.findall(text)))
+        has_map = any(self._is_free_form(name, is_map=True) for name in _BLOCK.findall(text))
 
         def replace(line: re.Match[str]) -> str:
             place = self._place_of(line[2], "free-form" if has_map else "public")

@@ -15,6 +15,8 @@ PROVIDER_KEYS = ("type", "variable")
 
 FREE_FORM_MAP = re.compile(r"(?i).*(properties|headers)|(client)?config")
 """The keys of maps with arbitrary content, such as `consumerProperties`."""
+FREE_FORM_LIST = re.compile("parameters")
+"""The keys of lists of such maps. Any parameter of a query can be a credential."""
 HARMLESS_KEY = re.compile(
     r"""(?ix) type | variables?
     | bootstrap\.servers | (client|group)\.id | client\.(rack|dns\.lookup) | security\.protocol
@@ -49,33 +51,37 @@ BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
 Repeated, this matches the `it's` of `it's')`."""
 
 _GAP = r"(?:\s|--[^\n]{0,200}+|/\*(?:\*(?!/))*+[^*]*+\*++/){0,200}+"
-_OPENING = rf"(?:{_GAP}\w{{0,20}}+\s{{0,20}}+\(){{0,20}}+{_GAP}[\w&]{{0,20}}+'"
-"""The beginning of a value up to its first quote, such as `U&'` or `(CAST('`."""
-_ARGUMENT = re.compile(rf"""\b(\w++)["']?{_GAP}=>{_OPENING}""")
+_OPENING = rf"(?:{_GAP}\w{{0,20}}+\s{{0,20}}+\(){{0,20}}+{_GAP}[\w&]{{0,20}}+"
+"""What stands before the first quote of a value, such as the `U&` of `U&'`, or `(CAST(`."""
+_ARGUMENT = re.compile(rf"""\b(\w++)["']?{_GAP}=>{_OPENING}(["'])""")
 """A named argument up to the opening quote of its value, as in `password => '`."""
-_JOINT = re.compile(rf"'(?:[\s)]{{0,200}}+{_GAP}\|\||{_GAP},)?{_OPENING}")
+_JOINT = re.compile(rf"'(?:[\s)]{{0,200}}+{_GAP}\|\||{_GAP},)?{_OPENING}'")
 """What stands between two parts of a value, such as `''`, `' || '` or the `', '` of CONCAT."""
 _LITERAL = re.compile(rf"(?:[^']|{_JOINT.pattern})++")
 """The content of an SQL literal, in which a quote is doubled, and which may continue in another."""
+_IDENTIFIER = re.compile(r'(?:[^"]|"")++')
+"""The content of a value in double quotes. Druid takes it for a column, which its error names."""
 
 
 def secret_arguments(text: str) -> Iterator[tuple[int, int]]:
     """Yield the span of each credential in a named argument, such as `password => 'abc'`."""
     position = 0
     while argument := _ARGUMENT.search(text, position):
-        name = argument[1]
+        name, quote = argument.groups()
         position = argument.end() - 1
         is_secret = SECRET_KEY.search(name) or FREE_FORM_MAP.fullmatch(name)
         is_reference = name.lower() == "passwordenvvar"
-        if is_secret and not is_reference and (value := _LITERAL.match(text, argument.end())):
+        content = _LITERAL if quote == "'" else _IDENTIFIER
+        if is_secret and not is_reference and (value := content.match(text, argument.end())):
             yield value.span()
             position = value.end()
 
 
 def forms_of_literal(literal: str) -> list[str]:
-    """Return the content of a literal as it is written, its value, and each of its parts."""
+    """Return a quoted text as it is written, its value in either quotes, and each of its parts."""
     value = _JOINT.sub(lambda joint: "'" if joint[0] == "''" else "", literal)
-    return [literal, value, *_JOINT.split(literal)]
+    identifier = literal.replace('""', '"')
+    return [literal, value, identifier, *_JOINT.split(literal)]
 
 
 def user_infos(text: str) -> Iterator[tuple[int, int]]:

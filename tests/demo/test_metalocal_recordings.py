@@ -20,9 +20,12 @@ from tests.support.druid.credentials import (
     NAMED_ARGUMENTS,
     NUMBER,
     POSITIONS,
+    S3,
+    in_double_quotes,
     statements,
     urls,
     with_credentials,
+    with_parameter,
 )
 from tests.support.druid.environment import KAFKA
 from tests.support.tables import rows
@@ -63,6 +66,33 @@ def test_free_form_maps_of_an_ingestion_spec_are_masked(fields):
     assert str(NUMBER) not in text
     assert "127.0.0.1:9092" in text
     assert recording.cleaned() == recording
+
+
+@rows(
+    "query",
+    {
+        "parameter": with_parameter(MARKER),
+        "input source as a parameter": with_parameter(json.dumps(S3)),
+        "double quotes": in_double_quotes(MARKER),
+    },
+)
+@rows(
+    ("field", "form"),
+    {
+        "object": ("nativeSpec", dict),
+        "JSON": ("spec", json.dumps),
+        "YAML": ("spec", yaml.safe_dump),
+    },
+)
+def test_credential_of_a_query_is_masked(query, field, form):
+    recording = recorded("/ingestion/sync", ingestion(**{field: form(query)}))
+    assert MARKER not in recording.text()
+    assert recording.cleaned() == recording
+
+
+def test_parameters_of_another_kind_are_recorded():
+    document = with_parameter("fast")
+    assert Masker().masked(document) == document
 
 
 @settings(max_examples=200, derandomize=True, deadline=None, database=None)

@@ -21,12 +21,14 @@ from tests.support.druid.credentials import (
     POSITIONS,
     S3,
     extern,
+    in_double_quotes,
     statements,
     urls,
     with_credentials,
+    with_parameter,
 )
 from tests.support.druid.environment import BATCH, KAFKA, edited
-from tests.support.druid.supervisors import fail_task
+from tests.support.druid.supervisors import SCHEDULE, fail_task
 from tests.support.tables import rows
 
 STREAM = json.dumps(with_credentials(json.loads(KAFKA)))
@@ -83,6 +85,7 @@ def test_credential_in_a_named_argument_is_masked(given, expected):
     "argument",
     {
         "a password": "password => '{}'",
+        "in double quotes": 'password => "{}"',
         "a header": """headers => '{{"a": "{}"}}'""",
         "one of its parts": "password => 'first' || '{}'",
         "its joined parts": "password => '" + "' || '".join(MARKER) + "'",
@@ -90,6 +93,25 @@ def test_credential_in_a_named_argument_is_masked(given, expected):
 )
 def test_error_that_quotes_only_the_value_of_an_argument_is_masked(argument):
     assert hide(f"refused {MARKER}", {"query": argument.format(MARKER)}) == "refused ***"
+
+
+def test_error_that_quotes_an_identifier_without_its_escapes_is_masked():
+    document = {"query": 'http(password => "open""door")'}
+    assert hide("Column 'open\"door' not found", document) == "Column '***' not found"
+
+
+@rows(
+    "query",
+    {
+        "names": 'SELECT "password", "token" AS "secret" FROM "credentials"',
+        "another argument": 'TABLE(http(userName => "bob", passwordEnvVar => "LOGIN"))',
+        "a positional argument": "TABLE(http('bob', 'open-door'))",
+        "a comment": "SELECT 1 -- the password is open-door",
+    },
+)
+def test_other_text_of_a_statement_is_kept(query):
+    assert masked({"query": query}) == {"query": query}
+    assert hide(query, {"query": query}) == query
 
 
 @rows(("given", "expected"), IRREGULAR_JSON)
@@ -321,6 +343,63 @@ def test_keys_in_a_statement_reach_druid_but_not_the_status(env):
     assert [one.document["query"] for one in env.druid.submissions] == [extern(S3)]
 
 
+@rows(
+    ("build", "shown"),
+    {
+        "parameter": (with_parameter, with_parameter(MASK)),
+        "input source as a parameter": (
+            lambda password: with_parameter(json.dumps({"type": "http", "password": password})),
+            with_parameter(MASK),
+        ),
+        "double quotes": (in_double_quotes, in_double_quotes(MASK)),
+    },
+)
+def test_credential_of_a_query_reaches_druid_but_not_the_status_or_events(env, build, shown):
+    env.start(build(MARKER), "sql")
+    env.druid.tasks.fail(env.task(), f"401 for {MARKER}")
+    env.settle()
+
+    assert env.status()["task"]["error"] == "401 for ***"
+    assert json.loads(env.status()[CURRENT_SPEC]) == shown
+    assert MARKER not in repr(env.events.pending)
+    (submission,) = env.druid.submissions
+    assert build(MARKER).items() <= submission.document.items()
+
+
+@rows("has_history", {"whole status": True, "pruned history": False})
+@rows("build", {"parameter": with_parameter, "double quotes": in_double_quotes})
+def test_edit_of_only_a_masked_value_runs_the_query_again(env, build, has_history):
+    env.start(build("first"), "sql")
+    env.succeed()
+    shown = env.status()[CURRENT_SPEC]
+    if not has_history:
+        del env.status()["history"]
+
+    env.edit(build("second"))
+    env.settle()
+
+    assert env.status()[CURRENT_SPEC] == shown
+    assert len(env.runs) == 2
+    assert build("second").items() <= env.druid.submissions[-1].document.items()
+
+
+def test_edit_of_only_a_parameter_updates_a_schedule(env):
+    env.start(SCHEDULE | {"spec": with_parameter(f"{MARKER}-1")}, "supervisor")
+    env.edit(SCHEDULE | {"spec": with_parameter(f"{MARKER}-2")})
+    env.settle()
+
+    (supervisor,) = env.druid.supervisors.values()
+    assert supervisor.spec["spec"]["parameters"] == [{"type": "VARCHAR", "value": f"{MARKER}-2"}]
+    assert env.condition() == ("True", "SupervisorRunning")
+    assert MARKER not in json.dumps(env.status())
+
+
+def test_every_parameter_is_searched_for_in_a_message_up_to_a_limit():
+    assert hide("no rows for 2026", with_parameter("2026")) == "no rows for ***"
+    assert hide("no rows", with_parameter(list(range(1000, 1200)))) == "no rows"
+    assert hide("no rows", with_parameter(list(range(1000, 1201)))) == MASK
+
+
 def test_schema_registry_credentials_reach_druid_but_not_the_status(env):
     env.start(STREAM, "kafka")
     (supervisor,) = env.druid.supervisors.values()
@@ -351,9 +430,16 @@ def test_change_of_a_masked_value_is_drift_in_druid_and_an_update_in_the_spec(en
     assert env.condition() == ("False", "Drifted")
 
 
-@pytest.mark.parametrize("state", ["running", "succeeded", "invalid", "supervisor", "sql"])
+@pytest.mark.parametrize(
+    "state", ["running", "succeeded", "invalid", "supervisor", "sql", "parameter", "double quotes"]
+)
 def test_upgrade_masks_the_stored_spec_and_submits_nothing(env, state):
-    others = {"supervisor": (STREAM, "kafka"), "sql": (json.dumps({"query": extern(S3)}), "sql")}
+    others = {
+        "supervisor": (STREAM, "kafka"),
+        "sql": (json.dumps({"query": extern(S3)}), "sql"),
+        "parameter": (json.dumps(with_parameter(MARKER)), "sql"),
+        "double quotes": (json.dumps(in_double_quotes(MARKER)), "sql"),
+    }
     text, kind = others.get(state, (DOWNLOAD, "native-batch"))
     env.start(text, kind)
     if state == "succeeded":

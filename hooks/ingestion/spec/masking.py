@@ -3,7 +3,8 @@
 A reader of the status can also read the spec, but logs and dashboards show the status alone.
 
 Druid's own fields are masked by name. In the free-form maps that it passes on to other clients, any
-key can hold a credential, so only known harmless keys keep their values.
+key can hold a credential, so only known harmless keys keep their values. A query's parameters
+count as such maps, so each keeps only its type.
 
 JSON in an SQL statement is scanned, not parsed, so that it is masked even if it is malformed.
 
@@ -22,6 +23,7 @@ from hooks.clients.druid.values import Document
 from hooks.ingestion.spec import document
 from hooks.shared.masking import (
     BEFORE_CLOSING_QUOTE,
+    FREE_FORM_LIST,
     FREE_FORM_MAP,
     HARMLESS_KEY,
     JSON_TOKEN,
@@ -108,7 +110,7 @@ def _place_of(key: str, outer: _Place, *, is_map: bool) -> _Place:
         return "public" if HARMLESS_KEY.fullmatch(key) else "free-form"
     if SECRET_KEY.search(key) or (outer == "secret" and key not in PROVIDER_KEYS):
         return "secret"
-    if is_map and FREE_FORM_MAP.fullmatch(key):
+    if FREE_FORM_LIST.fullmatch(key) or (is_map and FREE_FORM_MAP.fullmatch(key)):
         return "free-form"
     return "sql" if key == "query" else "public"
 
@@ -121,7 +123,10 @@ def _is_secret(value: object, place: _Place) -> bool:
 
 def _secrets(value: object, place: _Place) -> Iterator[str]:
     if _is_secret(value, place):
-        yield str(value)
+        text = str(value)
+        yield text
+        if text.lstrip().startswith("{"):  # such as the input source for EXTERN(?, ?)
+            yield from _sql_secrets(text)
     elif isinstance(value, str) and place == "sql":
         yield from _sql_secrets(value)
     elif isinstance(value, list):

@@ -44,11 +44,15 @@ _PLACES = {
     "key that begins like a harmless one": lambda value: {"config": {"region.login": value}},
     "beside a Secret's name": lambda value: {"config": {"secretName": "", "login": value}},
     "parameter without a name": lambda value: {"uris": [f"https://a?={value}"]},
+    "query parameter": lambda value: {"parameters": [{"type": "VARCHAR", "value": value}], "a": 1},
+    "array parameter": lambda value: {"parameters": [{"type": "ARRAY", "value": [value]}, None]},
+    "parameter without its list": lambda value: {"parameters": {"type": "VARCHAR", "value": value}},
     "beside other values": lambda value: {"config": "a", "rows": 5, "secret": "", "token": value},
 }
 POSITIONS = {
     **{name: (place(MARKER), place(MASK)) for name, place in _PLACES.items()},
     "numbers": ({"config": {"pins": [NUMBER, 7, -1.5e-9]}}, {"config": {"pins": [MASK] * 3}}),
+    "numeric parameter": ({"parameters": [{"value": NUMBER}]}, {"parameters": [{"value": MASK}]}),
 }
 """Documents with a credential, each with its masked form."""
 IRREGULAR_JSON = {
@@ -92,6 +96,17 @@ def extern(source, before="", indent=None):
     return _STATEMENT.format(before, f"EXTERN({arguments})")
 
 
+def with_parameter(value):
+    """Return a query that has a value as its parameter."""
+    query = _STATEMENT.format("", "EXTERN(?, '{}')")
+    return {"query": query, "parameters": [{"type": "VARCHAR", "value": value}]}
+
+
+def in_double_quotes(password):
+    """Return a query that quotes a password as if it were a name."""
+    return {"query": _STATEMENT.format("", f'http(password => "{password}")')}
+
+
 def _joined(*pieces):
     return st.lists(st.sampled_from(pieces), max_size=3).map("".join)
 
@@ -130,12 +145,22 @@ NAMED_ARGUMENTS = {
         "after an empty one": "password => '', accessKeyId => '{}'",
         "after a stray quote": "-- a => 'b\n password => '{}'",
         "beside a variable's name": "passwordEnvVar => 'LOGIN', password => '{}'",
+        "double quotes": 'userName => "bob", password => "{}", format => "csv"',
+        "double quotes without spaces": 'password=>"{}"',
+        "double quotes in a cast": 'password => /* new */ (CAST("{}" AS VARCHAR))',
+        "double quotes before a quoted name": 'token => "{0}", "secretKey" => \'{0}\'',
+        "after empty double quotes": 'password => "", accessKeyId => "{}"',
     }.items()
 } | {
     "quotes": (
         f"http(password => 'a''b\"{MARKER}', a => 'b')",
         f"http(password => '{MASK}', a => 'b')",
     ),
+    "both quotes in double quotes": (
+        f'http(password => "a""b\'{MARKER}", a => "b")',
+        f'http(password => "{MASK}", a => "b")',
+    ),
+    "double quotes that are not closed": (f'http(token => "{MARKER}', f'http(token => "{MASK}'),
     "a continued literal": (f"http(password => 'a'\n'{MARKER}')", f"http(password => '{MASK}')"),
     "a concatenation": (f"http(password => 'a' || '{MARKER}')", f"http(password => '{MASK}')"),
     "a concatenation with a comment": (
