@@ -1,6 +1,7 @@
 """A load that would replace data with nothing fails, unless its author has opted out."""
 
 import json
+from decimal import Decimal
 
 from hooks.ingestion.guards import advice, guarded
 from tests.support.druid.environment import BATCH, edited
@@ -10,6 +11,7 @@ from tests.support.tables import rows
 FAILS = {"failOnEmptyInsert": True}
 ALLOWS = {"failOnEmptyInsert": False}
 STRICT = {"type": "index", "maxParseExceptions": 0}
+DRUID_DEFAULT = 2147483647
 DROPPING = edited(BATCH, "spec", "ioConfig", "dropExisting", value=True)
 MISSPELT = edited(DROPPING, "spec", "dataSchema", "timestampSpec", "column", value="observed")
 
@@ -20,6 +22,10 @@ def sql(query=QUERY, **fields):
 
 def native(type_="index", *, drop=True, **sections):
     return {"type": type_, "spec": {"ioConfig": {"dropExisting": drop}, **sections}}
+
+
+def limited(limit, **options):
+    return native(tuningConfig={"maxParseExceptions": limit}, **options)
 
 
 @rows(
@@ -34,6 +40,14 @@ def native(type_="index", *, drop=True, **sections):
         "native": (native(), native(tuningConfig=STRICT)),
         "string": (native(drop="True"), native(drop="True", tuningConfig=STRICT)),
         "tuned": (native(tuningConfig={"a": 1}), native(tuningConfig={"a": 1, **STRICT})),
+        "own type": (
+            native("index_parallel", tuningConfig={"type": "index"}),
+            native("index_parallel", tuningConfig=STRICT),
+        ),
+        "null limit": (limited(None), native(tuningConfig=STRICT)),
+        "Druid's default": (limited(DRUID_DEFAULT), native(tuningConfig=STRICT)),
+        "default as a string": (limited(str(DRUID_DEFAULT)), native(tuningConfig=STRICT)),
+        "default as a float": (limited(Decimal("2.147483647e9")), native(tuningConfig=STRICT)),
     },
 )
 def test_guard_is_added(document, expected):
@@ -46,7 +60,10 @@ def test_guard_is_added(document, expected):
         "opted out": sql(context=ALLOWS),
         "insert": sql("INSERT INTO a SELECT 1"),
         "schedule that opted out": {**SCHEDULE, "spec": sql(context=ALLOWS)},
-        "own limit": native(tuningConfig={"maxParseExceptions": 5}),
+        "own limit": limited(5),
+        "one below Druid's default": limited(DRUID_DEFAULT - 1),
+        "malformed limit": limited([DRUID_DEFAULT]),
+        "Druid's default without dropExisting": limited(DRUID_DEFAULT, drop=False),
         "without dropExisting": native(drop=False),
         "compaction": native("compact"),
         "malformed section": native(tuningConfig=[]),
@@ -82,6 +99,21 @@ def test_unparseable_input_with_drop_existing_fails(env):
     assert env.condition() == ("False", "TaskFailed")
     assert "set spec.tuningConfig.maxParseExceptions" in env.message()
     assert "maxParseExceptions" not in env.status()["currentIngestionSpec.json"]
+
+
+def with_limit(limit):
+    return edited(MISSPELT, "spec", "tuningConfig", "maxParseExceptions", value=limit)
+
+
+def test_task_from_the_console_fails_until_the_author_sets_another_limit(env):
+    env.druid.behaviour.seconds = 0
+    env.start(with_limit(DRUID_DEFAULT))
+    assert env.condition() == ("False", "TaskFailed")
+    assert f"to less than {DRUID_DEFAULT}, which is Druid's default" in env.message()
+
+    env.edit(with_limit(DRUID_DEFAULT - 1))
+    env.settle()
+    assert env.status()["state"] == "Succeeded"
 
 
 def test_schedule_is_guarded_without_drift(env):

@@ -68,13 +68,16 @@ def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, n
     }
 
 
-@pytest.mark.parametrize("name", [name for name in UNCHANGED if name.startswith("458ac60e")])
-def test_upgrade_from_0_10_9_writes_nothing_to_druid(env, name):
-    load_stored(env, name)
+@pytest.mark.parametrize(
+    "name", [name for name in UNCHANGED if name.startswith(("458ac60e", "8d036f73"))]
+)
+def test_upgrade_writes_nothing_to_druid_although_a_rule_has_changed(env, name):
+    before = load_stored(env, name)
     env.edit(drift="Restore")  # so that a finished batch is evaluated again
     requests = env.requests_of(env.settle)
     assert [one for one in requests if not one.startswith("GET")] == []
-    assert env.condition().status == "True"
+    assert env.status()["history"] == before["history"]
+    assert env.condition().status == ("Unknown" if "batch, running" in name else "True")
 
 
 def test_upgrade_from_0_10_9_adds_the_guard_to_a_schedule_once(env):
