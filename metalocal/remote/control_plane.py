@@ -96,7 +96,8 @@ def _program(name: str) -> Path:
     found = shutil.which(name, path=os.pathsep.join([assets, os.environ.get("PATH", "")]))  # noqa: TID251  the same
     if found is None:
         raise NoControlPlane(
-            f"{name} was not found in {ASSETS} or PATH; install it with `setup-envtest use`"
+            f"{name} was not found in {ASSETS} or PATH; install it with"
+            f' `export {ASSETS}="$(setup-envtest use -p path)"`'
         )
     return Path(found).absolute()
 
