@@ -19,6 +19,9 @@ class UnusablePaths(Exception):
 class DemoFiles(Files):
     """The user's files and directories, followed by what the user's pipes contained."""
 
+    RECURSIVE_ADVICE = "add --recursive (with make, RECURSIVE=1)"
+    KUSTOMIZE_ADVICE = "pipe `{command}` to the demo, with - as the path (with make, SAMPLES=-)"
+
     def __init__(
         self, paths: Iterable[Path], on_skip: Callable[[str], None], *, recursive: bool = False
     ) -> None:

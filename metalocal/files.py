@@ -6,9 +6,11 @@ name ends in .call.json is a recorded call.
 """
 
 import re
+import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import ClassVar
 
 from hooks.shared.manifests import Manifest
 from metalocal import kubernetes_yaml
@@ -46,6 +48,9 @@ class Files:
     Attributes:
         recursive: read subdirectories too.
     """
+
+    RECURSIVE_ADVICE: ClassVar[str] = "add --recursive"
+    KUSTOMIZE_ADVICE: ClassVar[str] = "pass the output of `{command}`"
 
     paths: tuple[Path, ...]
     recursive: bool = False
@@ -88,11 +93,23 @@ class Files:
         """Yield the directory entries that are skipped, with advice on how to include them."""
         for path in (path for path in self.paths if path.is_dir()):
             for each in sorted(self._entries(path)):
-                if each.stem == _KUSTOMIZATION and each.suffix in SUFFIXES:
-                    build = f"pass the output of `kubectl kustomize {each.parent}`"
-                    yield Problem(each, f"skipped: to include it, {build}")
-                elif each.is_dir() and not self.recursive and _has_manifests(each):
-                    yield Problem(each, "skipped: add --recursive, or pass this directory too")
+                if advice := self._how_to_include(each):
+                    yield Problem(each, f"skipped: to include it, {advice}")
+
+    def _how_to_include(self, entry: Path) -> str:
+        """Return the advice for a directory entry; empty if no manifest of it is skipped."""
+        if entry.stem == _KUSTOMIZATION and entry.suffix in SUFFIXES:
+            return self._how_to_build(entry)
+        is_read = self.recursive and not entry.is_symlink()
+        if is_read or not entry.is_dir() or not _has_manifests(entry):
+            return ""
+        if entry.is_symlink():
+            return "pass its path too, because links to directories are not followed"
+        return self.RECURSIVE_ADVICE
+
+    def _how_to_build(self, kustomization: Path) -> str:
+        command = shlex.join(["kubectl", "kustomize", str(kustomization.parent)])
+        return self.KUSTOMIZE_ADVICE.format(command=command)
 
     def manifests(self) -> tuple[list[FileManifest], list[Problem]]:
         """Return all manifests, and the files that cannot be read.
@@ -115,13 +132,13 @@ class Files:
 
     def _documents(self, path: Path) -> list[object]:
         if path.stem == _KUSTOMIZATION:
-            build = f"pass the output of `kubectl kustomize {path.parent}`"
-            raise ValueError(f"not a manifest: {build}")
+            raise ValueError(f"not a manifest: {self._how_to_build(path)}")
         return kubernetes_yaml.read(path.read_bytes())
 
 
 def _has_manifests(directory: Path) -> bool:
-    return any(each.suffix in SUFFIXES - {".json"} for each in directory.iterdir())
+    """Return whether it has a file at any depth that would be read for manifests."""
+    return any(each.suffix in SUFFIXES and not is_call(each) for each in directory.rglob("*"))
 
 
 def _stamp(path: Path) -> tuple[int, int]:

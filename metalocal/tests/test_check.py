@@ -237,7 +237,7 @@ def test_skipped_subdirectory_and_kustomization_are_reported(tmp_path, capsys):
     build = f"pass the output of `kubectl kustomize {tmp_path}`"
     main(["check", str(tmp_path)])
     assert capsys.readouterr().out.splitlines()[:2] == [
-        f"{tmp_path}/crds: skipped: add --recursive, or pass this directory too",
+        f"{tmp_path}/crds: skipped: to include it, add --recursive",
         f"{tmp_path}/kustomization.yaml: skipped: to include it, {build}",
     ]
     code = main(["check", "-R", str(tmp_path)])

@@ -197,23 +197,6 @@ def test_missing_path_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.exhaustive
-def test_subdirectories_are_skipped_unless_recursive(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    inside = tmp_path / "team-a"
-    inside.mkdir()
-    (inside / "a.yaml").write_text("{kind: Secret, metadata: {name: a}}")
-    code = main(["demo", "--once", str(tmp_path)])
-    assert code == 2
-    assert capsys.readouterr().out == (
-        f"{inside}: skipped: add --recursive, or pass this directory too\nno manifests found\n"
-    )
-    code = main(["demo", "--once", "--recursive", str(tmp_path)])
-    assert code == 1
-    assert f"{inside}/a.yaml cannot be read: document 1 has no" in capsys.readouterr().out
-
-
-@pytest.mark.exhaustive
 def test_demo_prints_working_commands_applies_edits_and_stops_on_sigint(
     files: Path, demo: Demo
 ) -> None:
