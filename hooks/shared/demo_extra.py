@@ -8,16 +8,15 @@ _NEWEST = (3, 14)
 
 def describe_missing(error: ModuleNotFoundError) -> str:
     """Return the error, followed by alternative commands that install the extra, one per line."""
+    version = ".".join(map(str, _NEWEST))
     with_pip = "pip install '.[demo]'"
-    with_pipx = "pipx install --force '.[demo]'"
+    # Not --force, with which pipx keeps the Python of the existing installation.
+    with_pipx = f"pipx uninstall database-hooks; pipx install --python python{version} '.[demo]'"
     problem = "This command needs the extra 'demo'"
     if sys.version_info[:2] > _NEWEST:
-        version = ".".join(map(str, _NEWEST))
         problem += f" and Python {version}, because cel-expr-python has no wheel for a newer one"
         venv = f".venv-{version}"
         with_pip = f"python{version} -m venv {venv} && . {venv}/bin/activate && {with_pip}"
-        # With --force, pipx ignores --python.
-        with_pipx += f" && pipx reinstall --python python{version} database-hooks"
     return (
         f"{error}. {problem}. In a checkout of database-hooks, use one of these commands:\n"
         f"  {with_pip}\n"
