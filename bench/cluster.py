@@ -41,17 +41,30 @@ def application(login_count: int, **spec: str) -> list[Manifest]:
 
 def create(cluster: Installation, objects: Sequence[Manifest]) -> None:
     """Create objects with one kubectl command."""
-    listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
-    cluster.administrator.kubectl("create", "--validate=false", "-f", "-", stdin=listed)
+    cluster.administrator.kubectl("create", "--validate=false", "-f", "-", stdin=_as_list(objects))
+
+
+def delete(cluster: Installation, objects: Sequence[Manifest]) -> None:
+    """Delete objects with one kubectl command, and wait until they are finalized."""
+    cluster.administrator.kubectl("delete", "-f", "-", stdin=_as_list(objects))
+
+
+def _as_list(objects: Sequence[Manifest]) -> str:
+    return json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
 
 
 def create_ready(cluster: Installation, objects: Sequence[Manifest]) -> float:
     """Create objects of one namespace, and return the seconds until all have been Ready."""
     started = time.perf_counter()
     create(cluster, objects)
+    await_ready(cluster, objects)
+    return time.perf_counter() - started
+
+
+def await_ready(cluster: Installation, objects: Sequence[Manifest]) -> None:
+    """Wait until each of these objects of one namespace has been Ready."""
     for kind, of_kind in groupby(objects, key=lambda each: each["kind"]):
         _await_ready(cluster, kind, list(of_kind))
-    return time.perf_counter() - started
 
 
 def _await_ready(cluster: Installation, kind: str, objects: Sequence[Manifest]) -> None:

@@ -11,13 +11,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from bench.cluster import application, create_ready
-from bench.end_to_end import Variant, installed, running_controllers
 from bench.link import Link
 from bench.logins import apply_login
 from bench.results import Result, Series, table
 from bench.team_delays import OTHER_INSTANCE, create_instance
 from bench.testbed import INSTANCE, INSTANCES, Testbed, is_ready, start_testbed
 from bench.usage import await_quiet
+from bench.variants import Variant, installed, running_controllers
 from hooks.shared.manifests import Manifest
 from hooks.shared.parsers import Parser
 from hooks_demo.samples import LocalServer

@@ -1,13 +1,17 @@
-"""A burst of new Tenants, and how long one takes while another team keeps the controller busy."""
+"""A burst of new Tenants, and how long one takes while another team keeps the controller busy.
+
+Each sample leaves the installation as it found it, and idle, so that it does not affect the next.
+"""
 
 import os
 import signal
-import statistics
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from pathlib import Path
+from secrets import token_hex
 
-from bench.cluster import application, create, create_ready, tenants
+from bench.cluster import application, await_ready, create, create_ready, delete, tenants
 from bench.usage import Figures, Usage, await_quiet
 from hooks.shared.manifests import Manifest
 from hooks_demo.samples import LocalServer, localized
@@ -16,68 +20,111 @@ from tests.support.cluster.installation import NAMESPACE, Installation
 from tests.support.server.process import children_of
 
 OTHER_TEAM, OTHER_INSTANCE = "team-b", "other"
+LOGINS = 5
+STUCK_PER_TENANT = 3
 _SECONDS = "seconds for a new Tenant"
-_SAMPLES_ALONE, _SAMPLES_WITH_LOGINS = 15, 5
-"""One sample varies by far more than the tenth that a comparison should show."""
 
 
-def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) -> Figures:
-    """Create the other team's Tenants at once, on a server of its own."""
+@dataclass(frozen=True)
+class Environment:
+    """An installation whose controllers run.
+
+    Attributes:
+        log: the controller's log.
+        other_server: the server of OTHER_INSTANCE.
+        others: the other team's Ready Tenants on that server. A burst creates as many.
+    """
+
+    cluster: Installation
+    log: Path
+    other_server: PostgresServer
+    others: Sequence[Manifest]
+
+    def usage(self) -> Usage:
+        """Start to measure the work that is done."""
+        return Usage(self.cluster.control_plane.audit_file, self.log)
+
+    def remove(self, objects: Sequence[Manifest]) -> None:
+        """Delete objects, and wait until the controller is idle."""
+        delete(self.cluster, objects)
+        await_quiet(self.log)
+
+
+Sample = Callable[[Environment], Figures]
+
+
+def prepare(cluster: Installation, log: Path, server: PostgresServer, count: int) -> Environment:
+    """Create the other team's Instance and Tenants, on a server of its own."""
     create_instance(cluster, LocalServer.of(server))
     others = tenants(count, OTHER_TEAM, instanceRef=OTHER_INSTANCE)
+    create_ready(cluster, others)
     await_quiet(log)
-    usage = Usage(cluster.control_plane.audit_file, log)
-    seconds = create_ready(cluster, others)
-    await_quiet(log)
-    return {"seconds until all are Ready": seconds} | usage.cpu_seconds() | usage.per_tenant(count)
+    return Environment(cluster, log, server, others)
 
 
-def alone(cluster: Installation, log: Path) -> Figures:
-    """Create Tenants one at a time while nothing else happens, and take the median."""
-    seconds = _median(cluster, log, [tenants(1) for _ in range(_SAMPLES_ALONE)])
-    return {"milliseconds for a new Tenant": 1000 * seconds}
+def burst(env: Environment) -> Figures:
+    """Create many Tenants at once."""
+    new = tenants(len(env.others), OTHER_TEAM, instanceRef=OTHER_INSTANCE)
+    usage = env.usage()
+    seconds = create_ready(env.cluster, new)
+    await_quiet(env.log)
+    work = usage.cpu_seconds() | usage.per_tenant(len(new))
+    env.remove(new)
+    return {"seconds until all are Ready": seconds} | work
 
 
-def with_logins(cluster: Installation, log: Path, count: int) -> Figures:
-    """Create each Tenant together with its logins, which share a lock, and take the median."""
-    applications = [application(count) for _ in range(_SAMPLES_WITH_LOGINS)]
-    return {_SECONDS: _median(cluster, log, applications)}
+def alone(env: Environment) -> Figures:
+    """Create a Tenant while nothing else happens."""
+    new = tenants(1)
+    seconds = create_ready(env.cluster, new)
+    env.remove(new)
+    return {_SECONDS: seconds}
 
 
-def _median(cluster: Installation, log: Path, samples: list[list[Manifest]]) -> float:
-    """Create one list of objects at a time, and return the median seconds until it is Ready."""
-    seconds = []
-    for objects in samples:
-        await_quiet(log)
-        seconds.append(create_ready(cluster, objects))
-    return statistics.median(seconds)
+def with_logins(env: Environment) -> Figures:
+    """Create a Tenant together with its logins, which share a lock."""
+    owner, *logins = application(LOGINS)
+    seconds = create_ready(env.cluster, [owner, *logins])
+    delete(env.cluster, logins)
+    env.remove([owner])
+    return {_SECONDS: seconds}
 
 
-def beside_hung_server(
-    cluster: Installation, log: Path, server: PostgresServer, count: int
-) -> Figures:
-    """Create one Tenant right after those of the burst were annotated, while their server hangs."""
-    with _hung(server):
-        usage = Usage(cluster.control_plane.audit_file, log)
-        cluster.administrator.kubectl(
-            "annotate", "pgtenant", "-n", OTHER_TEAM, "--all", "sync-requested-at=now"
-        )
-        seconds = create_ready(cluster, tenants(1))
-        # The others are retried for as long as the server hangs, so their work has no end.
-        return {_SECONDS: seconds} | usage.controller_cpu_seconds() | usage.per_tenant(count + 1)
-
-
-def behind_stuck_tenants(cluster: Installation, log: Path, count: int) -> Figures:
+def behind_stuck_tenants(env: Environment) -> Figures:
     """Create one Tenant right after many that ask for an extension that the server lacks."""
-    stuck = tenants(count, OTHER_TEAM)
+    stuck = tenants(len(env.others) * STUCK_PER_TENANT, OTHER_TEAM)
     for each in stuck:
         each["spec"]["extensions"] = ["unavailable"]
-    await_quiet(log)
-    usage = Usage(cluster.control_plane.audit_file, log)
-    create(cluster, stuck)
-    seconds = create_ready(cluster, tenants(1))
-    await_quiet(log)
-    return {_SECONDS: seconds} | usage.controller_cpu_seconds() | usage.per_tenant(count + 1)
+    new = tenants(1)
+    usage = env.usage()
+    create(env.cluster, stuck)
+    seconds = create_ready(env.cluster, new)
+    await_quiet(env.log)
+    work = usage.controller_cpu_seconds() | usage.per_tenant(len(stuck) + 1)
+    env.remove([*stuck, *new])
+    return {_SECONDS: seconds} | work
+
+
+def beside_hung_server(env: Environment) -> Figures:
+    """Create one Tenant right after the other team's were annotated, while their server hangs."""
+    new = tenants(1)
+    with _hung(env.other_server):
+        usage = env.usage()
+        _request_syncs(env.cluster)
+        seconds = create_ready(env.cluster, new)
+        # The others are retried for as long as the server hangs, so their work has no end.
+        work = usage.controller_cpu_seconds() | usage.per_tenant(len(env.others) + 1)
+    _request_syncs(env.cluster)  # or they would wait for their next retry
+    await_ready(env.cluster, env.others)
+    env.remove(new)
+    return {_SECONDS: seconds} | work
+
+
+def _request_syncs(cluster: Installation) -> None:
+    """Trigger a sync of each of the other team's Tenants."""
+    annotation = f"sync-requested-at={token_hex(4)}"
+    selection = ("pgtenant", "-n", OTHER_TEAM, "--all")
+    cluster.administrator.kubectl("annotate", *selection, "--overwrite", annotation)
 
 
 def create_instance(cluster: Installation, server: LocalServer) -> None:

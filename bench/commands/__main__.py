@@ -15,8 +15,8 @@ from bench.commands.cases import CASES, Case
 from bench.commands.installation import Running, running
 from bench.commands.measurement import Cost
 from bench.commands.objects import Objects
-from bench.end_to_end import installed
 from bench.processes import export
+from bench.variants import installed
 from hooks.shared.parsers import Parser
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.shipped import ROOT
