@@ -9,6 +9,7 @@ from hooks.clients import Privileges
 from hooks.clients.postgres.privileges.access import Access, Level
 from hooks.clients.postgres.privileges.catalog import MAX_GRANTED_FUNCTIONS
 from hooks.clients.postgres.privileges.model import FunctionName, Need, ObjectGroup
+from hooks.clients.postgres.privileges.raw_names import has_escape
 from hooks.core.sql_names import escape_names
 from hooks.core.text import quote
 from hooks.login import drift
@@ -114,13 +115,15 @@ def on_functions(privileges: Privileges) -> Iterator[str]:
 
 
 def _function_grants(privileges: Privileges) -> str:
-    """Return the entries to add as YAML; nothing if there are none, or too many to show.
+    """Return the entries to add as YAML; nothing if there are none, or they cannot be shown.
 
     A first spec.functionGrants revokes what it omits, so it has every manual grant or is not shown.
     """
     access = privileges.access
     kept = () if access.manages_functions else privileges.granted_functions
     if not access.is_authoritative or len(kept) > MAX_GRANTED_FUNCTIONS:
+        return ""
+    if any(has_escape(each.schema) or has_escape(each.name) for each in kept):
         return ""
     needed = (
         FunctionName(need.schema, need.name)

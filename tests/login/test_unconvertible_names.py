@@ -329,6 +329,17 @@ def test_owner_of_a_table_can_have_such_a_name_in_a_utf8_database(env):
     assert_ready_with(env, MISSING)
 
 
+@pytest.mark.exhaustive
+def test_no_first_list_of_functions_is_advised_that_would_revoke_such_a_one(env, database):
+    env.create_ready_login(access="Custom", grants=[entry("public")])
+    database.as_owner(OBJECTS["function"])
+
+    env.settle_login()
+
+    assert "Manual grants of EXECUTE are kept" in match_of(env)
+    assert "spec.functionGrants" not in match_of(env)
+
+
 def assert_is_text(value):
     """Assert that a value has the odd name, and no surrogate, either raw or as an escape."""
     text = json.dumps(value, ensure_ascii=False)

@@ -93,6 +93,11 @@ def unescape(text: str) -> bytes:
     return _ESCAPE.sub(lambda match: bytes.fromhex(match[1]), text.encode())
 
 
+def has_escape(name: str) -> bool:
+    """Return whether a name that was read may be spelled differently than in a spec."""
+    return _ESCAPE.search(name.encode()) is not None
+
+
 def _convert(connection: PostgresConnection, names: Sequence[bytes]) -> dict[bytes, bytes]:
     """Convert names from UTF-8. One that the encoding lacks fails them all, so it is searched."""
     if not names:
