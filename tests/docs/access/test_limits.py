@@ -1,11 +1,6 @@
 """What outlives a withdrawal, and the remedy that the manual gives for it."""
 
-import select
-
-import psycopg
 import pytest
-from psycopg import pq
-from psycopg.conninfo import make_conninfo
 
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import try_sql
@@ -13,6 +8,7 @@ from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import assert_locked_out
 from tests.support.docs.access import run_sql, server_time
 from tests.support.docs.pages import commands, sql_blocks
+from tests.support.postgres.paused_client import PausedClient
 from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.server.process import until
 
@@ -20,28 +16,6 @@ pytestmark = pytest.mark.matrix
 
 TIMEOUT = 3
 PLANTED = "set-in-the-late-session"
-
-
-class PausedClient:
-    """A client that has received the server's request for its password, and not answered yet."""
-
-    def __init__(self, env, credentials):
-        target = make_conninfo(**env.postgres.parameters(credentials, database=env.name))
-        self._pgconn = pq.PGconn.connect_start(target.encode())
-        until(lambda: self._poll() == pq.ConnStatus.AWAITING_RESPONSE)
-        until(lambda: select.select([self._pgconn.socket], [], [], 0)[0])
-
-    def _poll(self):
-        self._pgconn.connect_poll()
-        return self._pgconn.status
-
-    def finish(self):
-        """Complete the login, and return the session."""
-        until(lambda: self._poll() in (pq.ConnStatus.OK, pq.ConnStatus.BAD))
-        assert self._pgconn.status == pq.ConnStatus.OK, self._pgconn.get_error_message()
-        session = psycopg.Connection(self._pgconn)
-        session.autocommit = True
-        return session
 
 
 def revoke(env, manual, token):

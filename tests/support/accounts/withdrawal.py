@@ -1,8 +1,9 @@
 """The check that access is withdrawn, and the transitions that could bring it back."""
 
 import re
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,8 @@ import pytest
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.clients.openbao.store import CredentialStore
 from hooks.clients.openbao.transport import Transport
+from hooks.clients.parents import ParentUnreadable
+from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.recent import Recent
 from hooks.commands.onboard import controller_policy
 from hooks.core.deadline import CALL_SECONDS, Deadline
@@ -18,6 +21,7 @@ from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.adoption import adopt
 from tests.support.docs.access import run_sql
 from tests.support.docs.advice import commands_in
+from tests.support.faults import Killed
 
 
 def assert_locked_out(leaver):
@@ -113,6 +117,29 @@ def sync_with_slow_vault(account, seconds):
         env.sync(account.name, kind=account.kind, wrap=wrap)
     env.project()
     return len(requests)
+
+
+def sync_until(account, monkeypatch, step, fault):
+    """Sync with a fault after this many statements; return whether the sync got that far."""
+    env = account.env
+    statements = count(1)
+    now = [0.0]
+    rows = PostgresConnection.rows
+
+    def interrupt(connection, *arguments):
+        result = rows(connection, *arguments)
+        if next(statements) == step:
+            now[0] = 20.0
+            if fault == "crash":
+                connection.close()
+                raise Killed
+        return result
+
+    # A login reads its object again when it has the lock, and responds with a 500 if it cannot.
+    with monkeypatch.context() as patch, suppress(Killed, ParentUnreadable):
+        patch.setattr(PostgresConnection, "rows", interrupt)
+        env.sync(account.name, kind=account.kind, wrap=lambda _: env.services(clock=lambda: now[0]))
+    return bool(now[0])
 
 
 @contextmanager
