@@ -124,6 +124,19 @@ class Stuck:
     remedy: Remedy | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class Ended(Stuck):
+    """The object asks to stop at this gate until it is edited, so it is Ready with this reason.
+
+    Example: a login has expired. Helm and Flux would wait for any other status until they time out.
+
+    Attributes:
+        phase: the phase that the object has at least reached; empty for that of the earlier gates.
+    """
+
+    phase: str = ""
+
+
 type Verdict[A] = Met | Act[A] | Wait | Stuck
 
 
@@ -136,12 +149,14 @@ class Gate[F, A]:
         check: a pure function from facts to a verdict.
         phase: the phase that is reached when it is met, if any.
         reasons: the failures that it can report.
+        keeps_phase: nothing is missing while it is unmet, so the phase does not move back.
     """
 
     name: str
     check: Callable[[F], Verdict[A]]
     phase: str = ""
     reasons: frozenset[str] = frozenset()
+    keeps_phase: bool = False
 
     @property
     def requirement(self) -> str:
@@ -151,7 +166,7 @@ class Gate[F, A]:
     def on[Whole](self, select: Callable[[Whole], F]) -> Gate[Whole, A]:
         """Return this gate for larger facts, from which `select` picks the part that it checks."""
         selected = wraps(self.check)(lambda facts: self.check(select(facts)))
-        return Gate(self.name, selected, self.phase, self.reasons)
+        return Gate(self.name, selected, self.phase, self.reasons, self.keeps_phase)
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,12 +178,14 @@ class Decision[A]:
         gate: the name of the first unmet gate; empty when all are met.
         verdict: the verdict of that gate; Met when all are met.
         reasons: the failures that the unmet gate can report.
+        keeps_phase: as for the unmet gate.
     """
 
     phase: str
     gate: str
     verdict: Verdict[A]
     reasons: frozenset[str] = frozenset()
+    keeps_phase: bool = False
 
     def reworded(self, reword: Callable[[str], str]) -> Decision[A]:
         """Return the decision with a rewritten message."""
@@ -204,7 +221,7 @@ def decide[F, A](gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
     for gate in gates:
         verdict = gate.check(facts)
         if not isinstance(verdict, Met):
-            return Decision(phase, gate.name, verdict, gate.reasons)
+            return Decision(phase, gate.name, verdict, gate.reasons, gate.keeps_phase)
         phase = gate.phase or phase
         notes.append(verdict.note)
     return Decision(phase, "", Met(sentences(*notes)))

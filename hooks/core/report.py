@@ -16,7 +16,7 @@ from hooks.core.conditions import (
     seconds_in_state,
     set_conditions,
 )
-from hooks.core.decision import Act, Decision, Evidence, Met, Stuck, Wait
+from hooks.core.decision import Act, Decision, Ended, Evidence, Met, Stuck, Wait
 from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest, condition, generation
@@ -42,6 +42,8 @@ def ready_condition[A](
     match decision.verdict:
         case Met(note=note):
             return Condition(READY, "True", READY, f"{met}; {note}" if note else met)
+        case Ended(reason=reason, message=message):
+            return Condition(READY, "True", reason, message)
         case Wait(reason="Reconciling", inconclusive=True) if before:
             # Nothing new was observed, so the condition stays.
             return replace(ready_from_status(before), conclusive=False)
@@ -62,7 +64,8 @@ def evaluate_warning[A](decision: Decision[A], reported: Manifest) -> dict[str, 
     if isinstance(decision.verdict, Met):
         note = decision.verdict.note
         return {WARNING: warning_condition(note) if note else None}
-    return {} if is_ready(reported) else {WARNING: None}
+    is_kept = is_ready(reported) and not isinstance(decision.verdict, Ended)
+    return {} if is_kept else {WARNING: None}
 
 
 def warning_condition(message: str) -> Condition:
@@ -152,7 +155,10 @@ def _is_overdue(before: Manifest, now: datetime) -> bool:
 def reached_phase[A](decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
     """Return the phase; it moves back only if something was found missing."""
     reached = decision.phase or phases[0]
-    if decision.inconclusive and isinstance(previous, str) and previous in phases:
+    if isinstance(decision.verdict, Ended):
+        reached = decision.verdict.phase or reached
+    is_kept = decision.inconclusive or decision.keeps_phase
+    if is_kept and isinstance(previous, str) and previous in phases:
         return max(reached, previous, key=phases.index)
     return reached
 

@@ -2,11 +2,12 @@
 
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Annotated
+from typing import Annotated, override
 
 from pydantic import Field, ValidationError
 
 from hooks.account.options.model import AccountOptions
+from hooks.account.options.times import parse_expiry
 from hooks.account.ownership.adoption import advice
 from hooks.account.spec import (
     AccountKind,
@@ -23,7 +24,7 @@ from hooks.account.spec import (
     reference_problems,
     reserved_role_problems,
 )
-from hooks.clients import LOGINS, Access, Credentials, Endpoint, Postgres, Row, SessionInfo
+from hooks.clients import LOGINS, Access, Credentials, Endpoint, Expiry, Postgres, Row, SessionInfo
 from hooks.core import messages
 from hooks.core.errors import Remedy
 from hooks.core.options import option
@@ -50,6 +51,9 @@ RECREATE = Fix(
     Remedy.EDIT,
 )
 
+# Other tools have annotations such as `janitor/expires`, so a guess needs our prefix or the name.
+_EXPIRY_GUESSES = r"expires-at|database\.d.*/(expir.*|valid.*|ttl)"
+
 
 @dataclass(frozen=True, slots=True)
 class LoginOptions(AccountOptions):
@@ -57,6 +61,15 @@ class LoginOptions(AccountOptions):
 
     reapply_privileges: str | None = option(str)
     """Grants missing privileges once. Use the token from the condition. Example: `r5c1e07a2`"""
+    expires_at: Expiry | None = option(parse_expiry, guesses=_EXPIRY_GUESSES)
+    """Ends the access and the sessions at this time, in RFC 3339 with a zone; see
+    docs/guides/logins.md#give-temporary-access. Example: `2030-01-31T17:00:00Z`
+    """
+
+    @property
+    @override
+    def expiry(self) -> Expiry:
+        return self.expires_at or Expiry()
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,7 @@ from hooks.account.response import KindStatus
 from hooks.account.status import names
 from hooks.clients import Row
 from hooks.core.names import IDENTIFIER
-from hooks.login import privileges
+from hooks.login import expiry, privileges
 from hooks.login.conditions import privilege_conditions
 from hooks.login.facts import LoginFacts
 from hooks.login.gates import owns_database
@@ -13,9 +13,14 @@ from hooks.shared.manifests import Manifest
 
 def report(facts: LoginFacts) -> KindStatus:
     """Return a login's part of the response."""
-    conditions = privilege_conditions(facts)
-    recheck = privileges.recheck(facts)
-    return KindStatus(_fields(facts), owns_database(facts), conditions, recheck)
+    return KindStatus(
+        _fields(facts),
+        owns_database(facts),
+        privilege_conditions(facts),
+        recheck=privileges.recheck(facts),
+        due=expiry.seconds_until_sync(facts, facts.spec.options, facts.now),
+        notice=expiry.notice(facts),
+    )
 
 
 def _fields(facts: LoginFacts) -> Manifest:

@@ -125,6 +125,18 @@ def test_login_with_listed_columns(reader):
     assert "permission denied for table users" in unlisted
 
 
+def test_temporary_access(reader):
+    reader.follow(LOGINS, "Give temporary access")
+    before = psql(reader, "pglogin/auditor", "SELECT count(*) FROM invoices")
+
+    reader.follow(LOGINS, "Change the time")
+    command = "kubectl hooks psql pglogin/auditor -n team-a -- -c 'TABLE invoices'"
+    after = reader.run(command, exit_codes=(1, 2))
+
+    assert before == "3"
+    assert "(3 rows)" not in after
+
+
 def test_revocation(reader):
     leaked = credentials(reader)
 

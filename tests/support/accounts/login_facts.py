@@ -65,7 +65,8 @@ def seen(
     row: Row | None = OWN, *, server=None, live=UNREAD, credential=STORED, **changes
 ) -> LoginFacts:
     """Return a login that has its privileges, and no ExternalSecret yet."""
-    facts = replace(LoginFacts(spec(), tenant(), ROW, instance=OBSERVED_INSTANCE), **changes)
+    facts = LoginFacts(spec(), tenant(), ROW, instance=OBSERVED_INSTANCE, now=NOW.timestamp())
+    facts = replace(facts, **changes)
     account = AccountFacts(
         spec=facts.spec.account(ROW),
         previous=Previous("Ready", has_data=False, ready={}),
