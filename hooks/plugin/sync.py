@@ -3,7 +3,9 @@
 import argparse
 import sys
 
+from hooks.account.reasons import EXPIRED
 from hooks.commands import kinds
+from hooks.core.conditions import READY
 from hooks.plugin import selection, sync_requests
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import LOGIN, Reference
@@ -41,6 +43,8 @@ def problem(result: Result) -> str | None:
     """Return why applications cannot rely on the object. Excess privileges do not count."""
     if result.problem or result.manifest["kind"] != LOGIN:
         return result.problem
+    if manifests.condition(result.manifest, READY).get("reason") == EXPIRED:
+        return None  # it is closed as requested, and its privileges are not read
     match = manifests.condition(result.manifest, "PrivilegesMatch")
     if not match:
         return "NotVerified: the privileges were not read"

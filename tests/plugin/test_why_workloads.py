@@ -243,6 +243,18 @@ def test_workload_with_two_accounts_has_one_document_and_the_worse_code(kubectl)
     ) in text(kubectl, line)
 
 
+@rows(("reason", "code"), {"expired": ("Expired", 1), "not expired": ("Ready", 0)})
+def test_expired_login_is_the_cause_although_it_is_ready(kubectl, reason, code):
+    kubectl.hooks = lambda _words: (0, "About reader.\n")
+    ready = {"type": "Ready", "status": "True", "reason": reason}
+    kubectl.cluster.load(login(status={"conditions": [ready]}))
+    kubectl.cluster.load(workload("deploy", "api", taking("uri", secret="reader-login")))
+    line = "why deploy/api -n team-a"
+    cause = "deployment/api cannot log in with it, because pglogin/reader has expired."
+    assert (cause in text(kubectl, line)) is (reason == "Expired")
+    assert kubectl.plugin(line).code == code
+
+
 def test_workload_without_an_account_gets_both_lists(kubectl):
     kubectl.cluster.load(workload("deploy", "api", taking("uri", secret="typo")))
     line = "why deploy api -n team-a"
