@@ -5,6 +5,7 @@ from itertools import count
 import pytest
 
 from hooks.clients.postgres.values import RETIRED_AT
+from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import LOGINS
 from tests.support.accounts.environment import try_sql
@@ -59,10 +60,11 @@ def test_open_roles_of_a_rotation_expire_and_reopen_and_the_retired_one_stays_re
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("time", [LATER, None], ids=["moved", "removed"])
-def test_retired_original_role_returns_with_the_current_time(account, time):
+def test_retired_original_role_returns_with_the_current_time(env, account, time):
     account.rotate_twice()
     account.annotate(expires_at=time)
     assert is_retired(account)
+    assert "RoleRetiredAgain" not in env.events.take_reasons()
 
     published = account.annotate(rotate_every=None)
 
@@ -118,10 +120,12 @@ def test_revocation_does_not_reopen_an_expired_login(env, account, holder, rotat
         rotate()
     holder.keep(account.credentials(), env.name)
     account.annotate(expires_at=PAST)
+    expired = manifests.condition(account.manifest(), "Ready")
+    env.wait(10)
 
     new = account.annotate(rotate_now="leak")
     assert account.handled_token() == "leak"
-    assert account.condition("Ready").reason == "Expired"
+    assert manifests.condition(account.manifest(), "Ready") == expired
     assert not account.works(new)
 
     account.annotate(expires_at=FUTURE)
