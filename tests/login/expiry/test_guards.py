@@ -50,6 +50,7 @@ def test_open_roles_of_a_rotation_expire_and_reopen_and_the_retired_one_stays_re
     assert_locked_out(holder)
     assert account.next_interval() == published
     assert account.condition().reason is None
+    assert "nextRotation" not in env.logins.explain(account.manifest(), env.services()).details
 
     account.annotate(expires_at=LATER, rotate_every="3650d")
     assert holder.passwords() == slots
