@@ -1,9 +1,13 @@
 """Parse the time at which a login expires."""
 
 import re
+from contextlib import suppress
 from datetime import UTC, datetime
 
 from hooks.clients import Expiry
+from hooks.core.options import PREFIX
+from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 
 _EXAMPLE = "2030-01-31T17:00:00Z"
 _HOUR_AND_MINUTE = r"([01]\d|2[0-3]):[0-5]\d"
@@ -27,3 +31,10 @@ def parse_expiry(text: str) -> Expiry:
     if not _FIRST <= time <= _LAST:  # a Go template renders an unset time as the year 1
         raise ValueError(f"use a year from 1970 to 9999, such as {_EXAMPLE}")
     return Expiry.marked(time)
+
+
+def annotated_expiry(login: Manifest) -> Expiry | None:
+    """Return the time of a login's `expires-at`; None if that is absent or invalid."""
+    with suppress(ValueError):
+        return parse_expiry(manifests.annotations(login).get(f"{PREFIX}expires-at", "").strip())
+    return None

@@ -4,6 +4,7 @@ import pytest
 
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import adopt
+from tests.support.accounts.closing import delete_without_finalizer, open_roles
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.drill import rebuild
 from tests.support.accounts.expiry import FUTURE, PAST, marked, pass_time, set_time, valid_until
@@ -55,6 +56,22 @@ def test_rebuilt_cluster_adopts_an_expired_login_and_ends_its_sessions(env, acco
     assert_locked_out(holder)
     assert env.cluster.get(SECRET, NAMESPACE, "reader-login") is None
     assert account.annotate(expires_at=FUTURE) == credentials
+
+
+def test_adoption_does_not_reopen_a_closed_login_whose_successor_has_expired(env, account):
+    credentials = account.credentials()
+    delete_without_finalizer(env)
+    env.sync_instance()
+    assert open_roles(env) == []
+    env.make_login()
+    set_time(account, PAST)
+
+    code, output = adopt(env, "--apply", "retained")
+
+    assert code == 0, output
+    assert not account.works(credentials)
+    assert account.annotate(expires_at=FUTURE) == credentials
+    assert account.works(credentials)
 
 
 @pytest.mark.parametrize("fix", ["extend", "delete"])
