@@ -4,6 +4,7 @@ from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from hooks.account.reasons import EXPIRED
 from hooks.commands import kinds
 from hooks.commands.kinds import CliKind
 from hooks.plugin import objects, selection
@@ -31,11 +32,14 @@ def select(kubectl: Kubectl, arguments: Namespace, accepted: Sequence[CliKind]) 
     (manifest,) = selected.read(kubectl, accepted)
     reference = Reference.of(manifest)
     status = manifests.status(manifest)
+    ready = manifests.condition(manifest, "Ready")
+    if ready.get("reason") == EXPIRED:
+        raise Failure(f"{reference} has expired: run {command(kubectl, 'why', reference)}")
     if "server" in status:
         secret = status["credential"]["secretRef"]["name"]
         server = status["server"]
         return Account(reference, secret, server["host"], server["port"])
-    if manifests.condition(manifest, "Ready").get("status") != "True":
+    if ready.get("status") != "True":
         raise Failure(f"{reference} is not Ready: run {command(kubectl, 'why', reference)}")
     raise Failure(
         f"{reference} has no status.server: have the CRDs and the controller upgraded, as in"

@@ -6,6 +6,7 @@ import pytest
 
 from hooks.core import advice
 from hooks.plugin.data.psql import reads_input
+from tests.support.accounts.expiry import PAST, create_expiring_login
 from tests.support.docs.pages import commands
 from tests.support.postgres.extensions import CREATE_ALL
 from tests.support.postgres.fixtures import programs_of
@@ -37,6 +38,13 @@ def test_psql_connects_as_a_login(team):
     team.login("reader")
     ended = team.run(f"psql pglogin/{team.source}-reader -- -Atc 'SELECT current_user'")
     assert ended.stdout == f"{team.source}_reader\n"
+
+
+def test_psql_says_that_a_login_has_expired(team):
+    team.create(team.source)
+    create_expiring_login(team.env, PAST)
+    ended = team.run("psql pglogin/reader -- -l")
+    assert "pglogin team-a/reader has expired: run kubectl hooks why" in ended.stderr
 
 
 def test_address_in_the_secret_is_not_used(team, psql):
