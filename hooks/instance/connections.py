@@ -5,16 +5,18 @@ using all connections. This depends only on the registry, and never affects Read
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
 from hooks.clients import Admin, ServerInfo
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.roles.limits import AccountLimits
 from hooks.core import messages
+from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, OutOfTime, read_or_error
 from hooks.core.instance_options import CONNECTION_LIMIT, InstanceOptions
 from hooks.instance.facts import Facts
+from hooks.instance.lock_waits import OnEffect, change_all
 from hooks.instance.writes import SetConnectionLimit
 
 _TOO_MANY_CONNECTIONS = "53300"
@@ -64,16 +66,21 @@ def corrections(
 
 
 def enforce(
-    admin: Admin, actions: Iterable[SetConnectionLimit], on_effect: Callable[[object, str], None]
+    admin: Admin, actions: Iterable[SetConnectionLimit], deadline: Deadline, on_effect: OnEffect
 ) -> list[str]:
     """Correct the limits, and return the first failures."""
-    failures = []
-    for action in actions:
+
+    def correct(action: SetConnectionLimit, record: OnEffect) -> None:
         error = read_or_error(partial(action, admin))
-        if isinstance(error, OutOfTime):
-            break  # the next sync continues
-        on_effect(action, type(error).__name__ if error else "ok")
+        if not isinstance(error, OutOfTime):
+            record(action, type(error).__name__ if error else "ok")
         if error:
-            problem = f"role {action.role!r} does not have its connection limit"
-            failures.append(messages.sentences(problem, str(error)))
+            raise error
+
+    errors = change_all(list(actions), correct, admin, deadline, on_effect)
+    failures = [
+        messages.sentences(f"role {action.role!r} does not have its connection limit", str(error))
+        for action, error in errors.items()
+        if not isinstance(error, OutOfTime)  # the next sync continues
+    ]
     return failures[:_MAX_FAILURES]

@@ -10,17 +10,21 @@ sweep. It needs no lock of the Instance, because each write locks the login's ro
 """
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from hooks.clients import LOGINS, TENANTS, AccountRoles, Row, Secret
 from hooks.clients.instances import InstanceSession
 from hooks.core import events, messages
-from hooks.core.errors import EffectError, OutOfTime, Taken, Unavailable, read_or_error
+from hooks.core.errors import EffectError, Taken, Unavailable, read_or_error
 from hooks.core.events import Event, Events
+from hooks.instance.lock_waits import OnEffect, change_all
 from hooks.instance.writes import CloseLogin, SpareLogin
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
+
+_UNNAMED = "a PostgreSQLLogin"
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,25 +105,22 @@ def close_all(
     uids: Sequence[str] | EffectError,
     instance_uid: str,
     session: InstanceSession,
-    on_effect: Callable[[object, str], None],
+    on_effect: OnEffect,
 ) -> Failures:
     """Examine each candidate, and act on it at once, until all are done or time runs out."""
     if isinstance(uids, EffectError):
-        return Failures({"a PostgreSQLLogin": uids})
-    errors: dict[str, EffectError] = {}
-    for uid in uids:
-        subject = "a PostgreSQLLogin"
-        try:
-            if row := session.admin().logins.rows.row(uid):
-                subject = f"PostgreSQLLogin {row.namespace}/{row.name}"
-                _handle(_observe(row, session), instance_uid, session, on_effect)
-        except Taken:  # an adoption or another request came first
-            continue
-        except EffectError as error:
-            errors[subject] = error
-            if isinstance(error, OutOfTime):
-                break
-    return Failures(errors)
+        return Failures({_UNNAMED: uids})
+    admin = session.admin()
+    subjects: dict[str, str] = {}
+
+    def examine(uid: str, record: OnEffect) -> None:
+        with suppress(Taken):  # an adoption or another request came first
+            if row := admin.logins.rows.row(uid):
+                subjects[uid] = f"PostgreSQLLogin {row.namespace}/{row.name}"
+                _handle(_observe(row, session), instance_uid, session, record)
+
+    errors = change_all(uids, examine, admin, session.services.deadline, on_effect)
+    return Failures({subjects.get(uid, _UNNAMED): error for uid, error in errors.items()})
 
 
 def _observe(row: Row, session: InstanceSession) -> LoginFacts:
@@ -138,7 +139,7 @@ def _handle(
     facts: LoginFacts,
     instance_uid: str,
     session: InstanceSession,
-    on_effect: Callable[[object, str], None],
+    on_effect: OnEffect,
 ) -> None:
     verdict = decide(facts, instance_uid)
     if isinstance(verdict, EffectError):

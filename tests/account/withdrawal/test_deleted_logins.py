@@ -10,6 +10,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import adopt, run_cli
 from tests.support.accounts.closing import (
+    copies_of_login,
     delete_without_finalizer,
     instance_condition,
     listed_as_closed,
@@ -39,21 +40,6 @@ from tests.support.postgres.statements import after_each_statement
 from tests.support.server.process import until
 
 CLOSED = "DeletedLoginClosed"
-COPY_LOGINS = """
-    DO $$ BEGIN FOR n IN 1..499 LOOP EXECUTE format('CREATE ROLE %I LOGIN', '{me}_n' || n);
-    END LOOP; END $$;
-    INSERT INTO tenant_registry.login
-    SELECT new.* FROM tenant_registry.login l, unnest('{uids}'::uuid[]) WITH ORDINALITY u (id, n),
-        jsonb_populate_record(l, jsonb_build_object(
-            'uid', id, 'name', 'n' || n, 'role_name', '{me}_n' || n,
-            'role_oid', ('{me}_n' || n)::regrole::oid,
-            'rotation', jsonb_build_object('seen', id || ' ' || l.instance_uid))) new
-    WHERE l.role_name = '{me}_reader'
-"""
-DROP_COPIES = """
-    DELETE FROM tenant_registry.login WHERE role_name ~ '^{me}_n';
-    DO $$ BEGIN FOR n IN 1..499 LOOP EXECUTE format('DROP ROLE %I', '{me}_n' || n); END LOOP; END $$
-"""
 
 
 @pytest.fixture
@@ -352,13 +338,12 @@ def test_idle_sync_costs_the_same_beside_500_logins(env, monkeypatch):
 
     env.sync_instance()
     beside_one = cost()
-    uids = ",".join(manifests.uid(env.make_login(f"n{number}")) for number in range(1, 500))
-    env.postgres.sql(COPY_LOGINS.format(me=env.name, uids=f"{{{uids}}}"))
-    rows = env.login_rows()
+    uids = [manifests.uid(env.make_login(f"n{number}")) for number in range(1, 500)]
+    with copies_of_login(env, uids):
+        rows = env.login_rows()
 
-    beside_500 = cost()
-    rows_after = env.login_rows()
-    env.postgres.sql(DROP_COPIES.format(me=env.name))
+        beside_500 = cost()
+        rows_after = env.login_rows()
 
     assert beside_500 == beside_one
     assert sum("postgresqllogins" in each for each in beside_500[1]) == 1
