@@ -89,6 +89,22 @@ def test_locked_roles_of_live_logins_keep_no_later_tenant_from_its_limit(env):
     assert limited == {env.name, f"{env.name}_reader", last}
 
 
+def test_session_that_is_lost_during_a_limit_is_a_warning(env, monkeypatch):
+    set_limit = Limits.set_limit
+
+    def lose_session(limits, *arguments):
+        limits._connection.close()  # noqa: SLF001  as after a timeout
+        set_limit(limits, *arguments)
+
+    monkeypatch.setattr(Limits, "set_limit", lose_session)
+    set_policy(env, connection_limit="7")
+
+    env.sync_instance()
+
+    assert instance_condition(env, "Ready")["status"] == "True"
+    assert "connection limits were not verified" in instance_condition(env, "Warning")["message"]
+
+
 @pytest.mark.parametrize(
     ("client", "method"), [(Closings, "close_login"), (Limits, "set_limit")], ids=["login", "limit"]
 )
