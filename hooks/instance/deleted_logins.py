@@ -24,11 +24,9 @@ from hooks.instance.writes import CloseLogin, SpareLogin
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-_UNNAMED = "a PostgreSQLLogin"
-
 
 @dataclass(frozen=True, slots=True)
-class LoginFacts:
+class UnlistedLogin:
     """A login that the cluster's list lacks.
 
     Attributes:
@@ -43,7 +41,7 @@ class LoginFacts:
     secret: Secret | EffectError | None
 
 
-class Verdict(Enum):
+class Treatment(Enum):
     """What to do with such a login."""
 
     IGNORE = auto()
@@ -55,18 +53,27 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Failures:
-    """The errors of one sync, by what each concerns, such as `PostgreSQLLogin team-a/reader`."""
+    """The errors of one sync.
+
+    Attributes:
+        errors: by what each concerns, such as `PostgreSQLLogin team-a/reader`.
+        listing: why no login was examined at all.
+    """
 
     errors: dict[str, EffectError] = field(default_factory=dict)
+    listing: EffectError | None = None
 
     @property
     def is_unfinished(self) -> bool:
         """Whether a prompt retry may succeed. Until then, a sync request stays pending."""
-        return any(isinstance(each, Unavailable) for each in self.errors.values())
+        return any(isinstance(each, Unavailable) for each in (self.listing, *self.errors.values()))
 
     @property
     def warning(self) -> str:
         """The first error, with all that have failed."""
+        if self.listing:
+            problem = "the PostgreSQLLogins cannot be listed, so a deleted one would stay open"
+            return messages.failure(str(self.listing), context=problem)
         if not self.errors:
             return ""
         problem = f"{messages.few(self.errors)} may have been deleted, and was not closed"
@@ -81,35 +88,33 @@ def candidates(
     return tuple(sorted(seen.difference(map(manifests.uid, listed())))) if seen else ()
 
 
-def decide(facts: LoginFacts, instance_uid: str) -> Verdict | EffectError:
+def decide(login: UnlistedLogin, instance_uid: str) -> Treatment | EffectError:
     """Return what to do, or the failed read that leaves this open."""
-    row = facts.row
-    roles = facts.members.recorded
+    row = login.row
+    roles = login.members.recorded
     if not row.is_seen_beside(instance_uid) or row.role not in roles:
-        return Verdict.IGNORE
-    if isinstance(facts.live_uid, EffectError):
-        return facts.live_uid
-    if facts.live_uid == row.uid:
-        return Verdict.IGNORE
+        return Treatment.IGNORE
+    if isinstance(login.live_uid, EffectError):
+        return login.live_uid
+    if login.live_uid == row.uid:
+        return Treatment.IGNORE
     if row.cluster.closed is not None:  # an earlier attempt was interrupted
-        return Verdict.CLOSE
+        return Treatment.CLOSE
     if not any(each.is_open for each in roles.values()):
-        return Verdict.SPARE
-    if isinstance(facts.secret, EffectError):
-        return facts.secret
-    is_detached = facts.secret is not None and not facts.secret.controller_uid
-    return Verdict.SPARE if is_detached else Verdict.CLOSE
+        return Treatment.SPARE
+    if isinstance(login.secret, EffectError):
+        return login.secret
+    is_detached = login.secret is not None and not login.secret.controller_uid
+    return Treatment.SPARE if is_detached else Treatment.CLOSE
 
 
 def close_all(
-    uids: Sequence[str] | EffectError,
+    uids: Sequence[str],
     instance_uid: str,
     session: InstanceSession,
     on_effect: OnEffect,
 ) -> Failures:
     """Examine each candidate, and act on it at once, until all are done or time runs out."""
-    if isinstance(uids, EffectError):
-        return Failures({_UNNAMED: uids})
     admin = session.admin()
     subjects: dict[str, str] = {}
 
@@ -120,10 +125,12 @@ def close_all(
                 _handle(_observe(row, session), instance_uid, session, record)
 
     errors = change_all(uids, examine, admin, session.services.deadline, on_effect)
-    return Failures({subjects.get(uid, _UNNAMED): error for uid, error in errors.items()})
+    return Failures(
+        {subjects.get(uid, "a PostgreSQLLogin"): error for uid, error in errors.items()}
+    )
 
 
-def _observe(row: Row, session: InstanceSession) -> LoginFacts:
+def _observe(row: Row, session: InstanceSession) -> UnlistedLogin:
     """Read the objects after the row, because the list may predate the login.
 
     The Secret comes last: when a login is detached, its Secret loses the owner before the deletion.
@@ -132,29 +139,29 @@ def _observe(row: Row, session: InstanceSession) -> LoginFacts:
     members = session.admin().logins.slots.members(row)
     live_uid = read_or_error(lambda: manifests.uid(api.get(LOGINS, row.name, row.namespace) or {}))
     secret = read_or_error(lambda: api.secret(row.namespace, row.secret_name))
-    return LoginFacts(row, members, live_uid, secret)
+    return UnlistedLogin(row, members, live_uid, secret)
 
 
 def _handle(
-    facts: LoginFacts,
+    login: UnlistedLogin,
     instance_uid: str,
     session: InstanceSession,
     on_effect: OnEffect,
 ) -> None:
-    verdict = decide(facts, instance_uid)
-    if isinstance(verdict, EffectError):
-        raise verdict
-    if verdict is Verdict.IGNORE:
+    treatment = decide(login, instance_uid)
+    if isinstance(treatment, EffectError):
+        raise treatment
+    if treatment is Treatment.IGNORE:
         return
-    row = facts.row
-    action = CloseLogin(row, facts.members) if verdict is Verdict.CLOSE else SpareLogin(row)
+    row = login.row
+    action = CloseLogin(row, login.members) if treatment is Treatment.CLOSE else SpareLogin(row)
     try:
         action(session.admin())
     except EffectError as error:
         on_effect(action, type(error).__name__)
         raise
     on_effect(action, "ok")
-    if verdict is Verdict.CLOSE:
+    if treatment is Treatment.CLOSE:
         tenant = read_or_error(lambda: _tenant_of(row, session))
         _add_event(row, tenant if isinstance(tenant, dict) else None, session.services.events)
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 from hooks.clients import Secret
 from hooks.clients.postgres.values import ClusterRecord
 from hooks.core.errors import Blocked, Denied, OutOfTime, Unavailable
-from hooks.instance.deleted_logins import Failures, LoginFacts, Verdict, decide
+from hooks.instance.deleted_logins import Failures, Treatment, UnlistedLogin, decide
 from tests.support.accounts.members import MEMBER, members
 from tests.support.builders import ROLE, ROW
 from tests.support.tables import rows
@@ -13,7 +13,7 @@ from tests.support.tables import rows
 INSTANCE = ROW.instance_uid
 SEEN = replace(ROW, cluster=ROW.sighting(INSTANCE))
 BEGUN = replace(SEEN, cluster=replace(SEEN.cluster, closed=frozenset({ROW.role})))
-DELETED = LoginFacts(SEEN, members(), live_uid="", secret=None)
+DELETED = UnlistedLogin(SEEN, members(), live_uid="", secret=None)
 OWNED = Secret("reader-login", "secret-1", "external-secret-1", {})
 DETACHED = replace(OWNED, controller_uid=None)
 FORBIDDEN = Denied("Kubernetes", "forbidden", code="403")
@@ -27,28 +27,34 @@ def original(member, **slots):
 @rows(
     ("changes", "expected"),
     {
-        "deleted": ({}, Verdict.CLOSE),
-        "recreated": ({"live_uid": "another", "secret": OWNED}, Verdict.CLOSE),
-        "missing from a stale list": ({"live_uid": ROW.uid}, Verdict.IGNORE),
+        "deleted": ({}, Treatment.CLOSE),
+        "recreated": ({"live_uid": "another", "secret": OWNED}, Treatment.CLOSE),
+        "missing from a stale list": ({"live_uid": ROW.uid}, Treatment.IGNORE),
         "unreadable": ({"live_uid": FORBIDDEN}, FORBIDDEN),
-        "never seen": ({"row": ROW}, Verdict.IGNORE),
-        "adopted by another login": ({"row": replace(SEEN, uid="another")}, Verdict.IGNORE),
-        "moved to another Instance": ({"row": replace(SEEN, instance_uid="other")}, Verdict.IGNORE),
+        "never seen": ({"row": ROW}, Treatment.IGNORE),
+        "adopted by another login": ({"row": replace(SEEN, uid="another")}, Treatment.IGNORE),
+        "moved to another Instance": (
+            {"row": replace(SEEN, instance_uid="other")},
+            Treatment.IGNORE,
+        ),
         "seen in another cluster": (
             {"row": replace(ROW, cluster=ClusterRecord(f"{ROW.uid} other"))},
-            Verdict.IGNORE,
+            Treatment.IGNORE,
         ),
-        "another OID": ({"members": original(replace(MEMBER, is_recorded=False))}, Verdict.IGNORE),
-        "detached": ({"secret": DETACHED}, Verdict.SPARE),
+        "another OID": (
+            {"members": original(replace(MEMBER, is_recorded=False))},
+            Treatment.IGNORE,
+        ),
+        "detached": ({"secret": DETACHED}, Treatment.SPARE),
         "unreadable Secret": ({"secret": FORBIDDEN}, FORBIDDEN),
-        "locked by hand": ({"members": original(LOCKED), "secret": FORBIDDEN}, Verdict.SPARE),
+        "locked by hand": ({"members": original(LOCKED), "secret": FORBIDDEN}, Treatment.SPARE),
         "locked, with a session": (
             {"members": original(replace(LOCKED, has_sessions=True))},
-            Verdict.CLOSE,
+            Treatment.CLOSE,
         ),
-        "locked, with an open slot": ({"members": original(LOCKED, slot=MEMBER)}, Verdict.CLOSE),
-        "interrupted": ({"row": BEGUN, "members": original(LOCKED)}, Verdict.CLOSE),
-        "interrupted, and back": ({"row": BEGUN, "live_uid": ROW.uid}, Verdict.IGNORE),
+        "locked, with an open slot": ({"members": original(LOCKED, slot=MEMBER)}, Treatment.CLOSE),
+        "interrupted": ({"row": BEGUN, "members": original(LOCKED)}, Treatment.CLOSE),
+        "interrupted, and back": ({"row": BEGUN, "live_uid": ROW.uid}, Treatment.IGNORE),
     },
 )
 def test_only_a_verified_deletion_closes_a_login(changes, expected):

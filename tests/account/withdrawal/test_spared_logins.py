@@ -141,7 +141,9 @@ def test_failed_read_closes_nothing_and_is_reported(env, path, status):
 
     is_handled = response.status.get("lastHandledSyncRequest") == f"{path} {status}"
     assert instance_condition(env, "Ready")["status"] == "True"
-    assert "may have been deleted, and was not closed" in warning(env)
+    is_list = path == "/postgresqllogins"
+    assert ("the PostgreSQLLogins cannot be listed" in warning(env)) == is_list
+    assert ("may have been deleted" in warning(env)) != is_list
     assert is_handled == (status != 500)
 
 
