@@ -4,30 +4,70 @@ import re
 import ssl
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import NamedTuple
 
-# Only base64: the text goes into a template of External Secrets, and a key may follow a cut block.
-_BLOCK = re.compile(
-    r"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[A-Za-z0-9+/=\s]+-----END \1-----", re.ASCII
-)
+_BASE64 = "A-Za-z0-9+/="
+# OpenSSL ignores these at the end of a line, such as the no-break space of a pasted text.
+_INVISIBLE = r"\x00-\x20\x80-\xff"
+_BEGIN = re.compile(r"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----")
+# The body has no other marker, because a key may follow a cut block.
+_BLOCK = re.compile(rf"{_BEGIN.pattern}((?:[{_BASE64}{_INVISIBLE}]++|-(?!----))++)-----END \1-----")
+_STRAY = re.compile(rf"[^{_BASE64}\s]", re.ASCII)
+_TRUSTED = "TRUSTED CERTIFICATE"
 _VERSION_TAG = b"\xa0"
 _LONG_LENGTH = 0x80
 
 
+class Contents(NamedTuple):
+    """The usable certificates of a text, and what was left out.
+
+    Attributes:
+        certificates: each that OpenSSL can load, once and newly encoded.
+        has_trust_settings: there is a TRUSTED CERTIFICATE, which may also distrust its CA.
+        has_damaged_block: another block does not hold exactly a certificate.
+    """
+
+    certificates: tuple[str, ...]
+    has_trust_settings: bool
+    has_damaged_block: bool
+
+
 def blocks(text: str) -> tuple[str, ...]:
-    """Return each certificate's block as it is written, with a final newline."""
-    return tuple(f"{block[0]}\n" for block in _BLOCK.finditer(text))
+    """Return each certificate's block with a final newline, and without stray characters.
+
+    Whitespace stays as it is written, because a change would reach every Secret.
+    """
+    return tuple(_block(label, body) for label, body in _labelled_bodies(text))
 
 
-def certificates(text: str) -> tuple[str, ...]:
-    """Return each certificate that OpenSSL can load, once and newly encoded."""
+def read(text: str) -> Contents:
+    """Return the certificates of a text, and nothing else of it."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    found = []
-    for block in blocks(text):
+    loaded = []
+    for label, body in _labelled_bodies(text):
+        if label == _TRUSTED:
+            continue
         with suppress(ssl.SSLError, ValueError):
-            encoded = ssl.PEM_cert_to_DER_cert(block)
+            encoded = ssl.PEM_cert_to_DER_cert(_block("CERTIFICATE", body))
             context.load_verify_locations(cadata=encoded)
-            found.append(ssl.DER_cert_to_PEM_cert(encoded))
-    return tuple(dict.fromkeys(found))
+            loaded.append(ssl.DER_cert_to_PEM_cert(encoded))
+    labels = _BEGIN.findall(text)
+    trusted_count = labels.count(_TRUSTED)
+    return Contents(
+        certificates=tuple(dict.fromkeys(loaded)),
+        has_trust_settings=trusted_count > 0,
+        has_damaged_block=len(loaded) + trusted_count < len(labels),
+    )
+
+
+def _labelled_bodies(text: str) -> Iterator[tuple[str, str]]:
+    """Yield only base64 and whitespace, which go into a template of External Secrets."""
+    for label, body in _BLOCK.findall(text):
+        yield label, _STRAY.sub("", body)
+
+
+def _block(label: str, body: str) -> str:
+    return f"-----BEGIN {label}-----{body}-----END {label}-----\n"
 
 
 def identity(certificate: str) -> tuple[bytes, ...]:

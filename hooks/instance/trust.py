@@ -6,10 +6,11 @@ server uses it. Only the removal of a CA waits for the pooler, and for replicas 
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
+from hooks.clients.postgres.connecting.certificate import CertificateExpired
 from hooks.clients.postgres.errors import TlsRefused
 from hooks.core import pem
 from hooks.core.conditions import Condition, format_time
@@ -46,11 +47,13 @@ class Authorities:
     Attributes:
         source: the namespace, name and key of the Secret, joined with slashes.
         unused_since: since when neither peer has needed the CAs that the Secret has dropped.
+        note: names the blocks of the Secret that are not used.
     """
 
     source: str
     certificates: Bundle
     unused_since: datetime | None = None
+    note: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +143,8 @@ class State(Enum):
     """The source has changed in a way that would lock applications out."""
     SERVER_NEEDS_OLD = auto()
     """The source has renewed its CA before the server."""
+    RENEWAL_MISSED = auto()
+    """The server still needs a dropped CA, and that chain has expired."""
     POOLER_NEEDS_OLD = auto()
     """The source verifies the server, but the pooler needs a dropped CA or does not respond."""
     OVERLAP = auto()
@@ -169,6 +174,8 @@ def _classify_change(facts: TrustFacts, *, is_renewal: bool) -> State:
     loses_pooler = isinstance(facts.pooler.get(facts.both), TlsRefused)
     locks_out = facts.both in facts.server or (loses_pooler and facts.old not in facts.pooler)
     if facts.new in facts.server:
+        if is_renewal and _needs_expired_chain(facts):
+            return State.RENEWAL_MISSED
         return State.SERVER_NEEDS_OLD if is_renewal and not locks_out else State.REFUSED
     if facts.new in facts.pooler:
         if locks_out:
@@ -179,6 +186,13 @@ def _classify_change(facts: TrustFacts, *, is_renewal: bool) -> State:
     is_recent = facts.now - facts.unused_since < OVERLAP
     overlaps = is_renewal and drops_a_key and is_recent and not locks_out
     return State.OVERLAP if overlaps else State.FOLLOWING
+
+
+def _needs_expired_chain(facts: TrustFacts) -> bool:
+    """Return whether the server's chain has expired, and leads only to a dropped CA."""
+    is_expired = isinstance(facts.server.get(facts.old), CertificateExpired)
+    leads_to_source = isinstance(facts.server[facts.new], CertificateExpired)
+    return is_expired and not leads_to_source
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,7 +241,8 @@ def decide(facts: TrustFacts) -> Trust:
     state = classify(facts)
     wanted = facts.wanted
     if isinstance(wanted, Authorities):
-        return _follow(state, wanted, facts)
+        trust = _follow(state, wanted, facts)
+        return replace(trust, note=sentences(trust.note, wanted.note))
     if state is State.FILE:
         return Trust()
     if state is State.FIRST_UNUSABLE:
@@ -256,9 +271,8 @@ def _follow(state: State, wanted: Authorities, facts: TrustFacts) -> Trust:
             refusal = facts.server.get(facts.new) or facts.refusal(facts.both)
             assert refusal is not None  # noqa: S101  guaranteed by the state
             return _keep(facts, f"the CAs in {source} are not used, because {refusal.problem}")
-        case State.SERVER_NEEDS_OLD:
-            problem = f"the server still needs a CA that {source} no longer has"
-            return Trust(both, note=f"{problem}: renew the server's certificate")
+        case State.SERVER_NEEDS_OLD | State.RENEWAL_MISSED:
+            return _ask_for_renewal(state, both, facts)
         case State.POOLER_NEEDS_OLD:
             problem = f"a CA that {source} does not have stays for the pooler"
             return Trust(both, note=sentences(problem, facts.pooler[facts.new].problem))
@@ -266,6 +280,15 @@ def _follow(state: State, wanted: Authorities, facts: TrustFacts) -> Trust:
             return Trust(Authorities(source, facts.both, facts.unused_since), unused=facts.dropped)
         case _:
             return Trust(wanted, facts.server.get(facts.new))
+
+
+def _ask_for_renewal(state: State, both: Authorities, facts: TrustFacts) -> Trust:
+    problem = f"the server still needs a CA that {both.source} no longer has"
+    fix = "renew any intermediate CA, and then the server's certificate"
+    if state is State.SERVER_NEEDS_OLD:
+        return Trust(both, note=f"{problem}: {fix}")
+    problem += ", and that CA or a certificate from it has expired"
+    return Trust(facts.published, TlsRefused("PostgreSQL", problem, fix=fix))
 
 
 def _keep(facts: TrustFacts, note: str) -> Trust:

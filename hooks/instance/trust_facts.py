@@ -1,6 +1,6 @@
 """Observe the Secret in an Instance's `ca-from`, and which CAs verify its server and its pooler."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -10,6 +10,7 @@ from hooks.clients.postgres.connecting.certificate import Peer
 from hooks.core import pem
 from hooks.core.errors import Denied, EffectError, Refused, Remedy, Unavailable, read_or_error
 from hooks.core.instance_options import CA_FROM, InstanceOptions, SecretKey
+from hooks.core.messages import sentences
 from hooks.instance.spec import Config
 from hooks.instance.trust import CA_PUBLISHED, MAX_KIB, Authorities, Bundle, TrustFacts
 from hooks.shared import manifests
@@ -91,7 +92,15 @@ def _read(source: SecretKey, services: Services) -> Authorities:
     if source.key not in secret.data:
         raise Refused(_SYSTEM, f"{subject} has no key {source.key!r}", remedy=Remedy.EDIT)
     text = secret.data[source.key].decode("latin-1")  # accepts comments in any encoding
-    certificates = pem.certificates(text)
+    return _authorities(pem.read(text), source, subject)
+
+
+def _authorities(contents: pem.Contents, source: SecretKey, subject: str) -> Authorities:
+    """Refuse a source only if nothing in it is usable, because that stops its renewals."""
+    certificates = contents.certificates
+    left_out = list(_left_out(contents, subject))
+    if left_out and not certificates:
+        raise left_out[0]
     if not certificates:
         problem = f"{subject} has no PEM certificate under key {source.key!r}"
         fix = "store the CA there as UTF-8, not as UTF-16, DER or base64"
@@ -100,7 +109,19 @@ def _read(source: SecretKey, services: Services) -> Authorities:
         problem = f"{subject} has over {MAX_KIB} KiB of certificates"
         fix = "keep only this server's CA, or use POSTGRES_CA_FILE for a provider's bundle"
         raise Refused(_SYSTEM, problem, fix=fix, remedy=Remedy.EDIT)
-    return Authorities("/".join(source), certificates)
+    note = sentences(*(each.detail for each in left_out))
+    return Authorities("/".join(source), certificates, note=note)
+
+
+def _left_out(contents: pem.Contents, subject: str) -> Iterator[Refused]:
+    """Yield the reason for each kind of block that is not used."""
+    if contents.has_trust_settings:
+        problem = f"{subject} has a TRUSTED CERTIFICATE, which is not used"
+        fix = "remove it, or if you trust that CA, convert its block alone with openssl x509"
+        yield Refused(_SYSTEM, problem, fix=fix, remedy=Remedy.EDIT)
+    if contents.has_damaged_block:
+        problem = f"{subject} has a damaged certificate, which is not used"
+        yield Refused(_SYSTEM, problem, fix="replace or remove it", remedy=Remedy.EDIT)
 
 
 def _refusals(

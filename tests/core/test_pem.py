@@ -1,6 +1,7 @@
 """Only certificates are taken from PEM text, however it was saved or damaged."""
 
 import base64
+import random
 import ssl
 from datetime import UTC, datetime
 
@@ -12,8 +13,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.core import pem
+from hooks.settings import ca_files
 from hooks_demo.servers.certificates import Authority
-from tests.support.certificates import copy_of_ca
+from tests.support.certificates import copy_of_ca, relabelled
 from tests.support.tables import rows
 
 FIRST, SECOND = trustme.CA(), trustme.CA(key_type=trustme.KeyType.RSA)
@@ -31,6 +33,10 @@ DER_OF_KEY = base64.b64decode("".join(KEY.splitlines()[1:-1]))
         "CRLF and a BOM": ("\xef\xbb\xbf" + A.replace("\n", "\r\n"), (A,)),
         "no final newline": (A.strip(), (A,)),
         "comments": (f"# M\xfcller\n{A}subject={{{{ .password }}}}\n{B}", (A, B)),
+        "no-break spaces in UTF-8": (A.replace("\n", "\xc2\xa0\n") + B, (A, B)),
+        "no-break spaces in Latin-1": (A.replace("\n", "\xa0\r\n") + B, (A, B)),
+        "the old label": (relabelled(A, "X509") + B, (A, B)),
+        "a key with the old label": (relabelled(ssl.DER_cert_to_PEM_cert(DER_OF_KEY), "X509"), ()),
         "a key between": (A + KEY + B, (A, B)),
         "a key after a cut block": (CUT + KEY + B, (B,)),
         "a key as a certificate": (ssl.DER_cert_to_PEM_cert(DER_OF_KEY), ()),
@@ -44,7 +50,78 @@ DER_OF_KEY = base64.b64decode("".join(KEY.splitlines()[1:-1]))
     },
 )
 def test_certificates(text, expected):
-    assert pem.certificates(text) == expected
+    assert pem.read(text).certificates == expected
+
+
+@rows(
+    ("text", "has_trust_settings", "has_damaged_block"),
+    {
+        "nothing": (A + KEY + A, False, False),
+        "trust settings": (relabelled(B, "TRUSTED") + A, True, False),
+        "a cut block": (CUT + A, False, True),
+        "a missing line": (B.replace(B.splitlines()[3], "") + A, False, True),
+        "a visible character": (B.replace("\n", "\n> ", 1) + A, False, True),
+        "both": (CUT + relabelled(B, "TRUSTED") + A, True, True),
+    },
+)
+def test_what_is_left_out_is_reported(text, has_trust_settings, has_damaged_block):
+    assert pem.read(text) == ((A,), has_trust_settings, has_damaged_block)
+
+
+@rows(
+    "block",
+    {
+        "CRLF": A.replace("\n", "\r\n").rstrip() + "\n",
+        "whitespace": A.replace("\n", " \t\f\v\n  ").rstrip() + "\n",
+        "the old label": relabelled(A, "X509"),
+        "trust settings": relabelled(A, "TRUSTED"),
+    },
+)
+def test_blocks_of_a_file_stay_as_they_are_written(block, tmp_path):
+    path = tmp_path / "ca.crt"
+    path.write_text(f"# M\xfcller\xa0\n{block}\xa0\n{B}", encoding="utf-8")
+    assert ca_files.certificates(path) == block.replace("\r\n", "\n") + B
+    assert pem.blocks(block) == (block,)
+
+
+@pytest.mark.parametrize("line_end", ["\xa0\n", "\r\r\n", "\r"])
+def test_certificate_of_a_file_is_kept_with_any_line_end(tmp_path, line_end):
+    path = tmp_path / "ca.crt"
+    path.write_text(A.replace("\n", line_end) + B, encoding="utf-8")
+    assert ca_files.certificates(path) == A + B
+
+
+def loaded_by_openssl(path):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        context.load_verify_locations(path)
+    except ssl.SSLError:
+        return set()
+    return set(map(ssl.DER_cert_to_PEM_cert, context.get_ca_certs(binary_form=True)))
+
+
+def test_what_openssl_loads_despite_stray_characters_at_line_ends_is_kept(tmp_path):
+    """OpenSSL ignores a no-break space only where char is signed, so the reader may keep more."""
+    generator = random.Random(1)  # noqa: S311
+    others = (bytes([code]) for code in range(256) if not bytes([code]).isalnum())
+    strays = [each for each in others if each not in b"+/="]
+    strays += ["\xa0".encode(), "\u200b".encode(), "\ufeff".encode(), b"-"] * 10
+    original, copy = tmp_path / "original.crt", tmp_path / "copy.crt"
+    loaded_count = 0
+
+    for _ in range(250):
+        lines = (A + relabelled(B, "X509")).encode().splitlines()
+        for index in generator.choices(range(len(lines)), k=generator.randint(1, 3)):
+            lines[index] += generator.choice(strays)
+        content = generator.choice([b"\n", b"\r\n"]).join([*lines, b""])
+        original.write_bytes(content)
+        copy.write_text(ca_files.certificates(original), encoding="ascii")
+
+        loaded = loaded_by_openssl(original)
+        loaded_count += len(loaded)
+        assert loaded <= set(pem.read(content.decode("latin-1")).certificates), content
+        assert loaded <= loaded_by_openssl(copy), content
+    assert loaded_count > 20
 
 
 def test_block_does_not_span_a_key():
@@ -55,7 +132,7 @@ def test_block_does_not_span_a_key():
 def test_cut_pieces_yield_only_whole_certificates(pieces):
     text = "".join(each[:length] for each, length in pieces)
     whole = [each for each, length in pieces if each != KEY and length >= len(each) - 1]
-    assert pem.certificates(text) == tuple(dict.fromkeys(whole))
+    assert pem.read(text).certificates == tuple(dict.fromkeys(whole))
 
 
 @pytest.mark.parametrize("text", [A, B], ids=["EC", "RSA"])

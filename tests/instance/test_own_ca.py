@@ -10,6 +10,7 @@ from hooks.clients import Endpoint
 from hooks.clients.postgres.connecting import ca
 from hooks.commands.check import server_ca
 from hooks.core.deadline import Deadline
+from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
@@ -33,7 +34,14 @@ from tests.support.accounts.own_ca import (
 from tests.support.accounts.releases import hooks_of
 from tests.support.accounts.rotation import Account
 from tests.support.builders import merged
-from tests.support.certificates import copy_of_ca, issue_local, without_key_ids
+from tests.support.certificates import (
+    copy_of_ca,
+    issue_local,
+    issue_through_intermediate,
+    relabelled,
+    with_damaged_date,
+    without_key_ids,
+)
 from tests.support.kubernetes import DirectReads
 from tests.support.postgres.replication import REPLICATION_HBA, Copy
 from tests.support.tables import rows
@@ -240,6 +248,11 @@ UNUSABLE = {
         lambda env: put_source(env, env.secret()["ca.crt"].encode("utf-16")),
         "not as UTF-16",
     ),
+    "only trust settings": (
+        lambda env: put_source(env, relabelled(env.secret()["ca.crt"], "TRUSTED")),
+        "has a TRUSTED CERTIFICATE",
+    ),
+    "cut": (lambda env: put_source(env, env.secret()["ca.crt"][:200]), "a damaged certificate"),
     "too large": (
         lambda env: put_source(env, b"".join(trustme.CA().cert_pem.bytes() for _ in range(50))),
         "has over 32 KiB",
@@ -272,6 +285,80 @@ def test_unusable_source_changes_no_secret_and_is_named(bare, issuer, damage, ca
     assert reported(env, field="status") == "True"
     assert env.secret()["ca.crt"] == ca_of(issuer)
     assert cause in reported(env, "Warning")
+
+
+@pytest.mark.variants("exhaustive")
+@rows(
+    "rewrite",
+    {
+        "pasted": lambda text: text.replace("\n", "\xa0\n"),
+        "relabelled": lambda text: relabelled(text, "X509"),
+    },
+)
+def test_successor_that_was_handed_out_early_is_not_dropped(
+    env, issuer, successor, server, rewrite
+):
+    put_source(env, ca_of(issuer) + rewrite(ca_of(successor)))
+    propagate(env)
+
+    server.present(issue_local(successor))
+
+    assert connects(env)
+    assert env.secret()["ca.crt"] == ca_of(issuer) + ca_of(successor)
+    assert reported(env, "Warning") == ""
+
+
+@pytest.mark.variants("exhaustive")
+@rows(
+    ("rewrite", "cause"),
+    {
+        "trust settings": (lambda text: relabelled(text, "TRUSTED"), "a TRUSTED CERTIFICATE"),
+        "cut": (lambda text: text[:200], "a damaged certificate"),
+    },
+)
+def test_block_that_is_left_out_is_a_warning_and_renewals_go_on(
+    env, issuer, successor, rewrite, cause
+):
+    renewed = copy_of_ca(issuer, env.now - DAY, env.now + 90 * DAY)
+    seen = []
+
+    for certificate in (ca_of(issuer), renewed):
+        put_source(env, rewrite(ca_of(successor)) + certificate)
+        propagate(env)
+        seen.append((env.secret()["ca.crt"], cause in reported(env, "Warning")))
+
+    assert seen == [(ca_of(issuer), True), (renewed, True)]
+
+
+def test_damaged_date_beside_an_expired_ca_fails_no_sync(env, issuer, successor):
+    expired = copy_of_ca(issuer, env.now - 9 * DAY, env.now - DAY)
+    put_source(env, expired + with_damaged_date(ca_of(successor)))
+
+    propagate(env)
+
+    assert reported(env, field="status") == "True"
+    assert connects(env)
+
+
+def test_missed_renewal_with_an_intermediate_names_what_to_renew(env, issuer, successor, server):
+    fix = "renew any intermediate CA, and then the server's certificate"
+    server.present(issue_through_intermediate(issuer))
+    put_source(env, ca_of(successor))
+    env.sync_instance()
+    warning = reported(env, "Warning")
+    ended = ca_of(successor) + copy_of_ca(issuer, env.now - 9 * DAY, env.now - DAY)
+    instance = env.get(INSTANCES, "shared")
+    env.cluster.replace_status(merged(instance, {"status": {"ca": {"certificates": ended}}}))
+    env.sync_instance()
+    failure = reported(env)
+
+    server.present(issue_through_intermediate(successor))
+    propagate(env)
+
+    assert warning.endswith(f"no longer has: {fix}")
+    assert failure.endswith(sentences("that CA or a certificate from it has expired", fix))
+    assert reported(env, "Warning") == ""
+    assert connects(env)
 
 
 def test_key_beside_the_certificate_stays_in_its_secret(env, issuer):

@@ -3,8 +3,10 @@
 import tempfile
 from dataclasses import replace
 from datetime import timedelta
+from itertools import product
 from pathlib import Path
 
+from hooks.clients.postgres.connecting.certificate import CertificateExpired
 from hooks.clients.postgres.errors import TlsRefused
 from hooks.core.errors import Refused, Unavailable
 from hooks.core.instance_options import CA_FROM, InstanceOptions
@@ -20,6 +22,7 @@ with tempfile.TemporaryDirectory() as directory:
     RENEWED = copy_of_ca(_issuers[0], NOW, NOW + timedelta(90))
 
 UNTRUSTED = TlsRefused("PostgreSQL", "the certificate is not signed by the configured CA")
+EXPIRED = CertificateExpired("PostgreSQL", "the certificate or its CA has expired")
 SILENT = Unavailable("PostgreSQL", "no answer")
 EMPTY = Refused("Kubernetes", "the Secret is empty")
 MINUTE = timedelta(minutes=1)
@@ -40,7 +43,12 @@ def signed_by(*issuers):
 
 def only_if_first(issuer):
     """Return a peer whose CA shares its subject with the others, and has no key ID."""
-    return lambda bundle: None if bundle[0] == issuer else UNTRUSTED
+    return lambda bundle: None if bundle[:1] == (issuer,) else UNTRUSTED
+
+
+def expired_under(issuer):
+    """Return a peer whose chain leads to this CA, and has expired."""
+    return lambda bundle: EXPIRED if issuer in bundle else UNTRUSTED
 
 
 def silent(_bundle):
@@ -105,6 +113,24 @@ STATES = {
         State.SERVER_NEEDS_OLD,
         cas(B, A),
         WARNS,
+    ),
+    "the old CA has ended first": (
+        seen(cas(B, A), cas(B), expired_under(A)),
+        State.RENEWAL_MISSED,
+        cas(B, A),
+        FAILS,
+    ),
+    "an expired certificate from the new CA": (
+        seen(cas(B, A), cas(B), expired_under(B)),
+        State.REFUSED,
+        cas(B, A),
+        FAILS,
+    ),
+    "another source, and an expired certificate": (
+        seen(cas(A), other(B), expired_under(A)),
+        State.REFUSED,
+        cas(A),
+        FAILS,
     ),
     "the pooler lags": (
         seen(cas(B, A), cas(B), NEW, OLD),
@@ -223,6 +249,30 @@ def test_state(facts, state, published, result):
 
 def test_every_state_has_a_row():
     assert {state for _, state, *_ in STATES.values()} == set(State)
+
+
+def test_no_decision_loses_a_peer_that_the_published_cas_verify():
+    bundles = [(A,), (B,), (RENEWED,), (A, B), (B, A), (RENEWED, B)]
+    published_values = [cas(*b, since=t) for b in bundles for t in (None, NOW - 60 * MINUTE)]
+    sources = [None, EMPTY, *(source(*each) for each in bundles for source in (cas, other))]
+    ordinary = [OLD, NEW, signed_by(A, RENEWED, "file")]
+    responding = [*ordinary, only_if_first(A), only_if_first(B), expired_under(A)]
+    # Each is how a peer would verify, and what the sync sees of it. That a CA would hide the one
+    # of a silent peer cannot be seen.
+    peers = [*((each, each) for each in responding), *((each, silent) for each in ordinary)]
+    states = set()
+
+    for published, wanted, server, pooler in product(published_values, sources, peers, peers):
+        for has_file in (True, False) if wanted is None else (False,):
+            facts = seen(published, wanted, server[1], pooler[1], has_file=has_file)
+            states.add(classify(facts))
+            result = decide(facts).published
+            after = result.certificates if result else FILE
+            for refusal, _ in (server, pooler):
+                assert refusal(facts.old) or not refusal(after), facts
+
+    unpublished = {State.FIRST_UNUSABLE, State.FIRST_UNVERIFIED, State.PRUNED}
+    assert states == set(State) - unpublished
 
 
 def test_only_a_change_needs_further_handshakes():

@@ -1,6 +1,8 @@
 """CA certificates with chosen dates, and servers that present another certificate for a while."""
 
+import ssl
 from contextlib import contextmanager
+from copy import copy
 from datetime import UTC, datetime
 
 from cryptography import x509
@@ -25,6 +27,26 @@ def signed_again(certificate, private_key, start, end):
     names = current.issuer, current.subject
     builder = CertificateBuilder(*names, key.public_key(), 1, start, end, list(current.extensions))
     return builder.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
+
+
+def relabelled(certificate, prefix):
+    """Return a certificate with a label such as X509 CERTIFICATE."""
+    return certificate.replace(" CERTIFICATE-----", f" {prefix} CERTIFICATE-----")
+
+
+def with_damaged_date(certificate):
+    """Return a certificate that OpenSSL loads, although its end has letters for a month."""
+    end = load_pem_x509_certificate(certificate.encode()).not_valid_after_utc
+    written = f"{end:%y%m%d%H%M%S}Z".encode()
+    encoded = ssl.PEM_cert_to_DER_cert(certificate)
+    return ssl.DER_cert_to_PEM_cert(encoded.replace(written, written[:2] + b"xx" + written[4:]))
+
+
+def issue_through_intermediate(authority):
+    """Return a certificate for localhost from a new intermediate CA, which the server sends."""
+    intermediate = copy(authority)
+    intermediate._ca = authority._ca.create_child_ca()  # noqa: SLF001
+    return issue_local(intermediate)
 
 
 def issue_local(authority):
