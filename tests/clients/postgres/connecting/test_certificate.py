@@ -25,6 +25,7 @@ from cryptography.x509.oid import NameOID
 
 from hooks.clients import CertificateNames
 from hooks.clients.postgres import PostgresServers
+from hooks.clients.postgres.connecting.certificate import CertificateExpired
 from hooks.clients.postgres.errors import TlsRefused
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
@@ -118,7 +119,7 @@ def test_expired_certificate_is_rejected(
     env: ServerEnvironment, authority: Authority, present: Present
 ) -> None:
     problem = "the server's certificate, or an intermediate that it sends, has expired. Renew it"
-    expired = TlsRefused("PostgreSQL", problem)
+    expired = CertificateExpired("PostgreSQL", problem)
     present(authority.issue("expired", dns=["localhost"], ips=["127.0.0.1"], expired=True))
     assert error_of(lambda: env.bind().certificate(env.endpoint)) == expired
     assert log_in(env) == expired
