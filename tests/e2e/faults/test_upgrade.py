@@ -13,6 +13,7 @@ from hooks.shared import manifests
 from tests.e2e.apiserver import ingestions, init_sql_objects
 from tests.e2e.faults.accounts import TEAM, Account, change_passwords, controller, create_accounts
 from tests.support import history
+from tests.support.accounts.expiry import FUTURE
 from tests.support.cluster import replicas
 from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import login
@@ -197,7 +198,8 @@ def serve_with(cluster, serving, accounts):
 
     before = count_syncs()
     until(has_synced_each)
-    admin.kubectl("wait", *targets, "-n", TEAM, "--for=condition=Ready", "--timeout=60s")
+    is_ready = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=Ready'
+    admin.kubectl("wait", *targets, "-n", TEAM, is_ready, "--timeout=60s")
 
 
 @pytest.mark.parametrize("commit", [history.PREVIOUS, history.OLDEST])
@@ -275,3 +277,30 @@ def test_listings_after_0_11_2_name_only_the_objects_that_they_concern(cluster):
 
     names = [word for line in listed for word in line.split() if word.startswith("listed/")]
     assert names == ["listed/concerned"] * 3
+
+
+def test_listings_after_0_12_0_name_only_the_objects_that_they_concern(cluster):
+    admin = cluster.administrator
+    namespace = "expiring"
+    admin.kubectl("create", "namespace", namespace)
+    for name, key in (("expiring", f"{PREFIX}expires-at"), ("other", "note")):
+        metadata = {"name": name, "namespace": namespace, "annotations": {key: FUTURE}}
+        account = {"metadata": metadata, "spec": {"tenantRef": "a"}}
+        admin.apply({"apiVersion": f"{PREFIX}v1alpha1", "kind": "PostgreSQLLogin", **account})
+    for name, document in {
+        "parameters": {"parameters": []},
+        "quoted": {"query": 'http(password => "a")'},
+        "console": {"maxParseExceptions": 2147483647},
+        "hadoop": {"type": "multi"},
+        "other": {"query": "http(password => 'a')"},
+    }.items():
+        ingestion = ingestions.sample("sql") | {"metadata": {"name": name, "namespace": namespace}}
+        ingestion["spec"]["ingestion"] = {"type": "sql", "spec": json.dumps(document)}
+        admin.apply(ingestion)
+
+    phases = ("Security first", "Before the upgrade", "For a rollback")
+    listed = [line for each in phases for line in follow(cluster, each, history.PREVIOUS)]
+    admin.kubectl("delete", "pglogin,druidin", "--all", "-n", namespace, "--wait=false")
+
+    names = [line.partition("/")[2] for line in listed if line.startswith(f"{namespace}/")]
+    assert names == ["console", "hadoop", "parameters", "quoted", "expiring", f"expiring {FUTURE}"]
