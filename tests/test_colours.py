@@ -9,7 +9,7 @@ import pytest
 
 from hooks_demo.shipped import ROOT
 
-pytestmark = pytest.mark.servers
+pytestmark = [pytest.mark.servers, pytest.mark.exhaustive]
 
 
 @pytest.mark.parametrize(

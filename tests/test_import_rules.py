@@ -54,6 +54,7 @@ def test_forbidden_import_is_reported(importer, imported, report):
     assert f"{importer} -> {imported} (l." in report
 
 
+@pytest.mark.exhaustive
 def test_new_resource_package_needs_no_entry(tmp_path):
     result = lint(tmp_path, ALLOWED)
     assert result.returncode == 0, result.stdout

@@ -64,6 +64,7 @@ GUNICORN = "gunicorn hooks.wsgi:app --bind 127.0.0.1:0 --no-control-socket"
 FLASK = "flask --app hooks.wsgi run --port 0"
 
 
+@pytest.mark.exhaustive
 @rows(
     ("command", "kept", "problem"),
     {

@@ -135,6 +135,7 @@ def test_manifest_error_is_reported_with_cause(
     assert sentence in output, output
 
 
+@pytest.mark.exhaustive
 def test_non_ascii_character_is_escaped_on_ascii_terminal(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(SECRET.replace("name: ", "name: Zoë"), encoding="utf-8")
     done = subprocess.run(

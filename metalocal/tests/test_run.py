@@ -229,6 +229,7 @@ def test_exported_object_keeps_uid_and_status(files: Path) -> None:
     assert '"phase": "Sent"' in first
 
 
+@pytest.mark.exhaustive
 def test_record_proxy_starts_hook_and_records_call(files: Path, tmp_path: Path) -> None:
     calls = tmp_path / "calls"
     address = f"127.0.0.1:{free_port()}"

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from hooks.account.deletion import CloseRoles, DeletionFacts, DropRole, ForbidLogin
 from hooks.account.server import Previous
 from hooks.clients import AccountRoles, Snapshot
@@ -113,6 +115,7 @@ def test_everything_is_deleted_despite_a_change_since_provisioning(env, change):
     assert env.resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_slot_is_dropped_after_its_original_role_was_dropped_manually(env):
     env.create_ready_tenant()
     account = Account(env)

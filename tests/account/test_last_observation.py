@@ -7,6 +7,8 @@ from hooks.core.errors import Unavailable
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.rotation import Account
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.mark.parametrize("name", ["", "reader"], ids=["Tenant", "login"])
 def test_failed_read_after_the_last_action_is_reported(env, monkeypatch, name):

@@ -1,5 +1,7 @@
 """Objects schedule their own syncs, and an idle sync leaves no trace on the server."""
 
+import pytest
+
 from hooks.account.response import READY_RECHECK, READY_SPREAD
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
@@ -28,6 +30,7 @@ def test_each_kind_of_response_requests_a_resync(env):
         assert 0 < response.recheck <= READY_RECHECK + READY_SPREAD, case
 
 
+@pytest.mark.exhaustive
 def test_idle_syncs_add_nothing_to_the_server_log(openbao, authority, tmp_path):
     with (
         PostgresServer.start(tmp_path / "postgres", authority) as server,

@@ -43,6 +43,7 @@ def test_request_waits_for_the_secret(env):
     assert env.secret()["password"] == "another"
 
 
+@pytest.mark.exhaustive
 def test_request_waits_until_the_credential_can_be_read(env):
     env.create_ready_tenant()
     env.request_sync("1")
@@ -107,6 +108,7 @@ def reject(env):
     env.sync_instance()
 
 
+@pytest.mark.exhaustive
 def test_login_that_pg_hba_rejects_is_a_result(env, reject):
     env.create_ready_tenant()
     env.create_ready_login()

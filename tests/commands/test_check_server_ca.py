@@ -100,6 +100,7 @@ def test_other_modes_get_no_handshake(env, authority, mode):
     assert [each.name for each in found] == ["ServerCA"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("is_trusted", "state"), [(True, "passed"), (False, "warning")])
 def test_require_warns_exactly_if_libpq_fails(env, authority, tmp_path, is_trusted, state):
     env.make_admin()
@@ -114,6 +115,7 @@ def test_require_warns_exactly_if_libpq_fails(env, authority, tmp_path, is_trust
     assert connects is is_trusted
 
 
+@pytest.mark.exhaustive
 def test_self_signed_certificate_passes_once_it_is_in_the_file(env, authority, tmp_path):
     require("openssl")
     own = CertificateFiles(tmp_path / "own.crt", tmp_path / "own.key")

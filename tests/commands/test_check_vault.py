@@ -192,6 +192,7 @@ def test_kv1_mount_fails(controller):
     assert_healthy(controller)
 
 
+@pytest.mark.exhaustive
 def test_token_that_cannot_list_its_capabilities_does_not_pass(controller, tmp_path):
     file = tmp_path / "token"
     file.write_text("invalid")
@@ -203,6 +204,7 @@ def test_token_that_cannot_list_its_capabilities_does_not_pass(controller, tmp_p
     assert only_failure(controller.check()).name == "VaultPolicy"
 
 
+@pytest.mark.exhaustive
 def test_refused_token_review_names_the_reviewer_after_onboard(openbao, tmp_path):
     with HttpServer(lambda _: Response.of({"kind": "Status", "code": 403}, 403)) as forbidden:
         controller = configured(openbao, forbidden, tmp_path)
@@ -303,6 +305,7 @@ def test_standby_and_sealed_server_fail(authority, reviewer, tmp_path):
         assert_healthy(controller)
 
 
+@pytest.mark.exhaustive
 def test_role_of_the_cluster_store_is_verified_by_a_login(openbao, reviewer, tmp_path):
     controller = configured(openbao, reviewer, tmp_path)
     controller.run(onboard.for_controller(controller.settings))

@@ -30,6 +30,7 @@ def test_list_shows_database_usage_and_state(env):
     assert listed(env)[name]["state"] == "retained"
 
 
+@pytest.mark.exhaustive
 def test_list_shows_tenant_whose_database_was_dropped(env):
     env.create_ready_tenant()
     name = env.name

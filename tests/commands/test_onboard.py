@@ -106,7 +106,8 @@ def test_script_finds_existing_objects_under_pipefail(onboard: Printer) -> None:
     assert ended.stdout.count("kind: SecretStore\n") == 2
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 def test_roles_are_bound_to_the_audience_of_the_tokens_in_use(
     openbao_or_vault: OpenBaoServer,
     onboard: Printer,
@@ -265,6 +266,7 @@ def first_cluster(shell, onboard):
     run_checked(shell, "; ".join(f"bao auth disable {each}" for each in mounts))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("first_cluster")
 def test_script_warns_and_continues_if_another_mount_has_the_base_path(shell, onboard):
     result = run_script(shell, f"exec 2>&1 >/dev/null\n{onboard()}")

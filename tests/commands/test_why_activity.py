@@ -124,6 +124,7 @@ def test_chain_is_followed_beyond_the_waits_that_are_listed(env, monkeypatch):
     assert re.findall(r"pid (\d+)", shown) == [str(pid), str(chain.report)]
 
 
+@pytest.mark.exhaustive
 def test_output_is_as_the_manual_shows(env):
     env.create_ready_tenant()
     env.create_ready_login()

@@ -50,6 +50,7 @@ def test_printed_revokes_remove_the_excess_on_tables_and_columns(env, reader):
     assert match_reason(env) == IN_SYNC
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("reader")
 def test_printed_grant_names_the_schema_and_the_table_of_another_role(env):
     other = quote(f"{env.name}\n`")

@@ -80,6 +80,7 @@ def test_link_to_a_folder_is_named_and_read_if_it_is_passed(recursive, tmp_path)
     assert [each.path for each in found] == [link / "job.yaml"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.servers
 def test_make_reads_subfolders_with_the_advised_variable(tmp_path):
     write(tmp_path / "apps" / "shop" / "job.yaml")

@@ -112,6 +112,7 @@ def test_tenant_with_invalid_spec_can_be_deleted(live: DemoEnvironment) -> None:
     assert live.catalog("broken") == {"databases": 0, "roles": 0, "rows": 0}
 
 
+@pytest.mark.exhaustive
 def test_instance_deletion_waits_for_tenants(live: DemoEnvironment) -> None:
     other = shared() | {"metadata": {"name": "other"}}
     live.apply(other, tenant("guest", instanceRef="other", deletionPolicy="Delete"))

@@ -62,6 +62,7 @@ def test_request_is_one_call_by_default(server):
     assert "add ?settle=true" in server.log.read_text().splitlines()[-1]
 
 
+@pytest.mark.exhaustive
 def test_curl_of_the_readme_ends_with_a_ready_tenant_and_logs_the_effects(server):
     script = "".join(commands("Test a hook locally", ROOT / "README.md"))
     (curl,) = (line for line in script.splitlines() if line.startswith("curl"))
@@ -87,6 +88,7 @@ def test_every_recorded_call_gets_its_answer(server):
         assert difference(path, body) == "", path.name
 
 
+@pytest.mark.exhaustive
 def test_concurrent_requests_each_start_from_empty_servers(server):
     before = server.log.read_text().count("effect: role created")
     with ThreadPoolExecutor() as pool:
@@ -94,6 +96,7 @@ def test_concurrent_requests_each_start_from_empty_servers(server):
     assert server.log.read_text().count("effect: role created") == before + 2
 
 
+@pytest.mark.exhaustive
 def test_address_in_the_input_is_not_contacted(server, users_server):
     request = read(TENANT).request
     (instance,) = request["related"]["PostgreSQLInstance.database.ddupan.top/v1alpha1"].values()

@@ -99,12 +99,14 @@ def test_effects_are_listed_by_call_with_the_simulated_success(hooks):
     ]
 
 
+@pytest.mark.exhaustive
 def test_finalize_continues_until_the_database_is_dropped(hooks):
     run = hooks("finalize", "tenant", request_of("tenant-finalize-delete-started"), "--settle")
     assert run.response["finalized"] is True
     assert "database dropped: database=orders" in run.labelled("effect")
 
 
+@pytest.mark.exhaustive
 def test_finalizer_of_a_renamed_controller_is_served_and_recorded(hooks, tmp_path):
     request = request_of("ingestion-finalize-terminate")
     request["controller"]["metadata"]["name"] = "own"
@@ -122,6 +124,7 @@ def test_failure_ends_the_calls(hooks):
     assert run.lines[-1].endswith("has failed with RouterNotFound")
 
 
+@pytest.mark.exhaustive
 def test_failure_that_is_being_repaired_does_not_end_the_calls(hooks):
     request = request_of("tenant-ready")
     ready = manifests.condition(request["parent"], "Ready")
@@ -178,6 +181,7 @@ def test_external_secret_without_an_owner_belongs_to_its_tenant(hooks):
     assert run.ready["status"] == "True"
 
 
+@pytest.mark.exhaustive
 @rows(
     ("hook", "name", "count"),
     {

@@ -126,6 +126,7 @@ def test_rotated_admin_password_takes_effect_on_next_sync(
     assert INVALID_PASSWORD in ready["message"]
 
 
+@pytest.mark.exhaustive
 def test_namespace_restriction_applies_to_new_tenants_only(
     env: TenantEnvironment, manual: Manual
 ) -> None:
@@ -142,6 +143,7 @@ def test_namespace_restriction_applies_to_new_tenants_only(
     assert env.ready()["reason"] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_deletion_command_lists_instance_dependents(env: TenantEnvironment, manual: Manual) -> None:
     env.make_tenant("elsewhere", instanceRef="other")
     env.make_login("reader")
@@ -160,6 +162,7 @@ def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: 
     assert left == [1, 1]
 
 
+@pytest.mark.exhaustive
 def test_rotation_commands_start_the_schedule(env: TenantEnvironment, manual: Manual) -> None:
     page = DOCS / "guides" / "rotation.md"
     title = "Rotate on a schedule"
@@ -167,6 +170,7 @@ def test_rotation_commands_start_the_schedule(env: TenantEnvironment, manual: Ma
     assert manifests.condition(env.tenant(), "CredentialRotated")["reason"] == "OnSchedule"
 
 
+@pytest.mark.exhaustive
 def test_backup_command_dumps_registry(env: TenantEnvironment, manual: Manual) -> None:
     server = env.postgres
     manual.placeholders = {

@@ -17,6 +17,8 @@ from tests.support.docs.manual import Manual
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, fenced, section
 
+pytestmark = pytest.mark.exhaustive
+
 PAGE = DOCS / "operate" / "clusters.md"
 VAULT = "Add a cluster that shares the vault"
 SERVER = "Add a cluster that also shares a server"
@@ -83,7 +85,6 @@ def test_deleting_the_tenant_of_staging_leaves_the_data_of_production(production
     assert invoices(production) == [(1,)]
 
 
-@pytest.mark.exhaustive
 def test_deleting_the_tenant_of_production_leaves_the_data_of_staging(production, add_cluster):
     staging, database = with_documented_names(add_cluster)
     staging.as_owner("CREATE TABLE drafts AS SELECT 2", database=database)
@@ -96,7 +97,6 @@ def test_deleting_the_tenant_of_production_leaves_the_data_of_staging(production
     assert rows == [(2,)]
 
 
-@pytest.mark.exhaustive
 def test_both_databases_are_listed_as_shown(production, add_cluster):
     staging, _ = with_documented_names(add_cluster)
     (command,) = commands(SERVER)
@@ -106,7 +106,6 @@ def test_both_databases_are_listed_as_shown(production, add_cluster):
     assert_shown(PAGE, SERVER, re.sub(r"\d\.\dMiB +\d", "7.3MiB  0", table))
 
 
-@pytest.mark.exhaustive
 def test_credential_is_stored_under_the_own_base_path(add_cluster):
     staging = add_cluster(base_path=OWN_PATH)
     staging.name += "s"  # as on another server, its names are free
@@ -124,7 +123,6 @@ def assert_caution_comes_first(text):
 SECOND_REGISTRY = {"schema": "staging_registry"}
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("settings", "spec", "offer"),
     [
@@ -156,7 +154,6 @@ def test_dry_run_counts_the_connections_of_all_roles(production, add_cluster):
     assert f"database '{staging.name}' (connections now: 2)" in tenant["caution"]
 
 
-@pytest.mark.exhaustive
 def test_instance_and_why_begin_with_the_caution(add_cluster):
     staging = add_cluster()
     staging.make_tenant()
@@ -170,7 +167,6 @@ def test_instance_and_why_begin_with_the_caution(add_cluster):
         assert_caution_comes_first(" ".join(text.split()))
 
 
-@pytest.mark.exhaustive
 def test_commands_for_an_instance_follow_a_caution_on_standard_output(add_cluster):
     staging = add_cluster()
     staging.make_tenant()
@@ -178,7 +174,6 @@ def test_commands_for_an_instance_follow_a_caution_on_standard_output(add_cluste
     assert_caution_comes_first(printed)
 
 
-@pytest.mark.exhaustive
 def test_retained_database_of_another_cluster_has_no_caution(production, add_cluster):
     production.edit(deletionPolicy="Retain")
     delete_tenant(production)
@@ -193,7 +188,6 @@ def test_retained_database_of_another_cluster_has_no_caution(production, add_clu
     assert "cluster" not in staging.status().message + dry_run
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("settings", "steps"),
     [
@@ -234,7 +228,6 @@ def copy_to(green, blue):
         green.cluster.apply(in_git)
 
 
-@pytest.mark.exhaustive
 def test_dry_run_of_a_move_counts_the_connections_and_names_the_steps(production, add_cluster):
     blue = production
     blue.create_ready_login()
@@ -250,7 +243,6 @@ def test_dry_run_of_a_move_counts_the_connections_and_names_the_steps(production
     ) in printed
 
 
-@pytest.mark.exhaustive
 def test_old_instance_names_another_cluster_after_a_move(production, add_cluster):
     blue = production
     blue.create_ready_login()
@@ -262,7 +254,6 @@ def test_old_instance_names_another_cluster_after_a_move(production, add_cluster
     assert CAUTION.capitalize() in instance_message(blue)
 
 
-@pytest.mark.exhaustive
 def test_namespace_moves_and_old_objects_drop_nothing(production, add_cluster):
     blue = production
     blue.create_ready_login()
@@ -282,7 +273,6 @@ def test_namespace_moves_and_old_objects_drop_nothing(production, add_cluster):
     assert has_access(blue, owner)
 
 
-@pytest.mark.exhaustive
 def test_moving_back_after_a_rotation_reports_no_failure(production, add_cluster):
     blue = production
     blue.create_ready_login()

@@ -17,6 +17,8 @@ from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def env(
@@ -93,7 +95,6 @@ def test_retained_database_is_adopted_then_deleted_with_tenant(
     assert credential(env) is None
 
 
-@pytest.mark.exhaustive
 def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     env.create_ready_login()
@@ -106,7 +107,6 @@ def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual:
     assert password(env) == before
 
 
-@pytest.mark.exhaustive
 def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) -> None:
     name = sql.Identifier(env.name)
     for statement in ("DROP DATABASE {}", "DROP ROLE {}"):
@@ -118,7 +118,6 @@ def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) ->
     adopt(manual, "restored")
 
 
-@pytest.mark.exhaustive
 def test_deleted_or_overwritten_credential_is_restored(
     env: TenantEnvironment, manual: Manual
 ) -> None:
@@ -137,7 +136,6 @@ def test_deleted_or_overwritten_credential_is_restored(
         assert password(env) == before
 
 
-@pytest.mark.exhaustive
 def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Free a path"))
@@ -147,7 +145,6 @@ def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) ->
     assert password(env) != before
 
 
-@pytest.mark.exhaustive
 def test_documented_commands_change_tenant_password(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Change a password"))
@@ -156,7 +153,6 @@ def test_documented_commands_change_tenant_password(env: TenantEnvironment, manu
     assert password(env) != before
 
 
-@pytest.mark.exhaustive
 def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual: Manual) -> None:
     meta = {"name": "openbao-ca", "namespace": NAMESPACE}
     old = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"ca.crt": "old"}}
@@ -167,7 +163,6 @@ def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual
     assert data == {"ca.crt": env.openbao.ca_file.read_text()}
 
 
-@pytest.mark.exhaustive
 def test_documented_commands_change_login_password(env: TenantEnvironment, manual: Manual) -> None:
     env.make_login("reader")
     env.settle("reader", kind=LOGINS)

@@ -104,6 +104,7 @@ def test_own_blocker_is_listed_with_its_state_and_age(env, owner):
     assert age
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_blocking_login_is_listed_without_them(env, owner, login):
     with lock_chain(env, login.credentials()) as chain:
@@ -143,6 +144,7 @@ def test_read_only_default_is_shown_with_its_source(env, owner):
     assert_shown(PAGE, READ_ONLY, query(owner, READ_ONLY))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 @pytest.mark.parametrize("user", ["owner", pytest.param("login", marks=pytest.mark.exhaustive)])
 def test_read_only_default_is_reset_at_each_source(env, owner, user, request):

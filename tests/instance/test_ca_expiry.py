@@ -64,6 +64,7 @@ def test_warning_lasts_from_day_84_until_the_old_ca_is_removed(env, authority, c
     assert warning(env) == ""
 
 
+@pytest.mark.exhaustive
 def test_warning_changes_no_later_status_and_needs_no_connection(env, monkeypatch):
     env.make()
     env.call()

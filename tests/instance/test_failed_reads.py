@@ -10,6 +10,8 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.own_ca import ca_of, name_source, reported, use_own_ca
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def env(env, authority):
@@ -29,7 +31,7 @@ def status(env):
     return manifests.status(env.get(INSTANCES, "shared"))
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("path", ["/postgresqllogins", "/secrets/pg-ca", "/absent"])
 def test_one_failed_read_changes_no_status(env, path):
     before = status(env)
@@ -45,7 +47,7 @@ def test_one_failed_read_changes_no_status(env, path):
     assert after == [before] * 4
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("path", ["/postgresqllogins/reader", "/secrets/reader-login"])
 def test_one_failed_read_delays_no_closing(env, path):
     before = status(env)

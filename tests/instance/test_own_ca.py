@@ -145,6 +145,7 @@ def test_each_server_has_its_own_ca_and_a_further_one_changes_no_secret(env, tmp
         assert reported(env, field="reason", instance="fourth") == "AuthenticationFailed"
 
 
+@pytest.mark.exhaustive
 def test_ca_in_the_file_does_not_vouch_for_the_server(env, authority, server):
     set_ca_file(env, ca_of(authority))
     server.present(issue_local(authority))
@@ -182,6 +183,7 @@ def test_renewals_fail_no_login(env, issuer, successor, server):
     ]
 
 
+@pytest.mark.exhaustive
 def test_new_ca_changes_the_tenants_status_which_syncs_its_logins(env, issuer, successor):
     before = env.tenant()["status"]
     put_source(env, ca_of(issuer) + ca_of(successor))
@@ -191,6 +193,7 @@ def test_new_ca_changes_the_tenants_status_which_syncs_its_logins(env, issuer, s
     assert "does not hold the Instance's current CAs" in env.status().message
 
 
+@pytest.mark.exhaustive
 def test_server_that_switches_first_is_followed_by_one_sync(env, successor, server):
     server.present(issue_local(successor))
     put_source(env, ca_of(successor))
@@ -200,6 +203,7 @@ def test_server_that_switches_first_is_followed_by_one_sync(env, successor, serv
     assert env.reason() == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_ca_that_would_hide_the_servers_is_not_published(env, server, tmp_path):
     (old, certificate), (new, next_certificate) = (without_key_ids(tmp_path / n) for n in "ab")
     server.present(certificate)
@@ -218,6 +222,7 @@ def test_ca_that_would_hide_the_servers_is_not_published(env, server, tmp_path):
     assert connects(env)
 
 
+@pytest.mark.exhaustive
 def test_silent_pooler_delays_no_new_ca_and_keeps_the_old(env, issuer, successor, server):
     env.annotate("shared", kind=INSTANCES, client_endpoint="localhost:1")
     server.present(issue_local(successor))
@@ -266,7 +271,8 @@ def forbid(env, status):
     env.api.faults.append(Fault(path="/secrets/pg-ca", times=99, status=status))
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @rows(("damage", "cause"), UNUSABLE)
 def test_unusable_source_changes_no_secret_and_is_named(bare, issuer, damage, cause):
     env = bare
@@ -287,7 +293,8 @@ def test_unusable_source_changes_no_secret_and_is_named(bare, issuer, damage, ca
     assert cause in reported(env, "Warning")
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @rows(
     "rewrite",
     {
@@ -308,7 +315,8 @@ def test_successor_that_was_handed_out_early_is_not_dropped(
     assert reported(env, "Warning") == ""
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @rows(
     ("rewrite", "cause"),
     {
@@ -330,6 +338,7 @@ def test_block_that_is_left_out_is_a_warning_and_renewals_go_on(
     assert seen == [(ca_of(issuer), True), (renewed, True)]
 
 
+@pytest.mark.exhaustive
 def test_damaged_date_beside_an_expired_ca_fails_no_sync(env, issuer, successor):
     expired = copy_of_ca(issuer, env.now - 9 * DAY, env.now - DAY)
     put_source(env, expired + with_damaged_date(ca_of(successor)))
@@ -340,6 +349,7 @@ def test_damaged_date_beside_an_expired_ca_fails_no_sync(env, issuer, successor)
     assert connects(env)
 
 
+@pytest.mark.exhaustive
 def test_missed_renewal_with_an_intermediate_names_what_to_renew(env, issuer, successor, server):
     fix = "renew any intermediate CA, and then the server's certificate"
     server.present(issue_through_intermediate(issuer))
@@ -361,6 +371,7 @@ def test_missed_renewal_with_an_intermediate_names_what_to_renew(env, issuer, su
     assert connects(env)
 
 
+@pytest.mark.exhaustive
 def test_key_beside_the_certificate_stays_in_its_secret(env, issuer):
     files = issue_local(issuer)
     put_source(env, ca_of(issuer)[:200] + files.key.read_text() + ca_of(issuer))
@@ -368,6 +379,7 @@ def test_key_beside_the_certificate_stays_in_its_secret(env, issuer):
     assert published(env) == env.secret()["ca.crt"] == ca_of(issuer)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("mode", ["require", "verify-full"])
 def test_accounts_wait_and_the_instance_says_so_if_the_field_is_pruned(
     bare, issuer, authority, mode
@@ -389,6 +401,7 @@ def test_accounts_wait_and_the_instance_says_so_if_the_field_is_pruned(
     assert reported(env, field="status") == "True"
 
 
+@pytest.mark.exhaustive
 def test_require_notices_a_server_with_another_ca(env, successor, server):
     edit_endpoint(env, sslMode="require")
     propagate(env)
@@ -402,7 +415,8 @@ def test_require_notices_a_server_with_another_ca(env, successor, server):
     assert ("ServerCertificate", "shared", "warning") in check(env)
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("mode", ["require", "verify-full", "verify-ca", "disable"])
 def test_adding_and_removing_the_annotation_fails_no_login(
     bare, issuer, authority, successor, mode
@@ -451,6 +465,7 @@ def test_admin_password_is_not_sent_in_cleartext(openbao, authority, tmp_path):
         assert "use POSTGRES_CA_FILE instead of annotation ca-from" in reported(env)
 
 
+@pytest.mark.exhaustive
 def test_instance_in_deletion_follows_the_source(env, successor, server):
     env.cluster.delete(INSTANCES, None, "shared")
     server.present(issue_local(successor))
@@ -468,6 +483,7 @@ def test_ca_file_has_no_name_and_is_closed_after_the_connection(issuer):
     assert not path.exists() or path.readlink() != target
 
 
+@pytest.mark.exhaustive
 def test_expiry_is_reported_by_the_instance_why_and_check(env, issuer):
     put_source(env, copy_of_ca(issuer, env.now - DAY, env.now + 89 * DAY))
     env.sync_instance()
@@ -482,6 +498,7 @@ def test_expiry_is_reported_by_the_instance_why_and_check(env, issuer):
     assert check(env) == [("ServerCA", "shared", "warning")]
 
 
+@pytest.mark.exhaustive
 def test_check_names_the_file_only_if_an_instance_needs_it(env):
     env.make_instance(name="second")
     assert check(env) == [("ServerCA", "", "not checked"), ("ServerCA", "shared", "passed")]
@@ -489,6 +506,7 @@ def test_check_names_the_file_only_if_an_instance_needs_it(env):
     assert check(env) == [("ServerCA", "second", "not checked"), ("ServerCA", "shared", "passed")]
 
 
+@pytest.mark.exhaustive
 def test_idle_syncs_change_nothing_and_an_account_makes_no_further_request(
     bare, issuer, monkeypatch
 ):

@@ -46,6 +46,7 @@ def test_owner_can_create_tables_in_public_schema(
     azure.as_owner("CREATE TABLE public.things ()")
 
 
+@pytest.mark.exhaustive
 def test_next_owner_can_create_tables_after_repeated_prepare(
     azure: TenantEnvironment,
 ) -> None:
@@ -80,6 +81,7 @@ def test_admin_without_public_schema_ownership_reports_required_grant(
     assert azure.status().reason == "Ready"
 
 
+@pytest.mark.exhaustive
 @rows(
     ("provider", "role", "listed"),
     {
@@ -121,6 +123,7 @@ def test_manual_shows_the_refusal_of_an_extension(rds: TenantEnvironment) -> Non
     assert_documented(rds, "The provider does not allow an extension", rds.ready())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.postgresql(since=16)  # before, the admin role can revoke it
 def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds: TenantEnvironment,

@@ -91,6 +91,7 @@ def test_admin_secret_without_usable_value_is_reported(
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("admin", ["the first", "the second"])
 def test_suggested_statements_grant_missing_privileges(
     env: InstanceEnvironment, admin: str
@@ -113,6 +114,7 @@ def test_suggested_statements_grant_missing_privileges(
         assert_status_shown("InsufficientPrivileges", (reason, message))
 
 
+@pytest.mark.exhaustive
 def test_wrong_admin_password_is_reported(ready):
     name = ready.make_admin()
     ready.new_password(name)
@@ -136,6 +138,7 @@ def run_advice(
     env.server.sql(statement.replace("<admin role>", name).encode(), login=login)
 
 
+@pytest.mark.exhaustive
 def test_suggested_statement_restores_registry_write_access(
     env: InstanceEnvironment,
 ) -> None:
@@ -210,6 +213,7 @@ class RefusingRelay(Relay):
             super()._pump(source, sink)
 
 
+@pytest.mark.exhaustive
 def test_instance_becomes_unready_only_after_two_failed_probes(
     env: InstanceEnvironment,
 ) -> None:
@@ -231,6 +235,7 @@ def test_instance_becomes_unready_only_after_two_failed_probes(
         assert env.status() == READY
 
 
+@pytest.mark.exhaustive
 def test_standby_server_is_rejected_until_promoted(ready: InstanceEnvironment) -> None:
     directory = Path(str(ready.superuser("SHOW data_directory")[0][0]))
     (directory / "standby.signal").touch()
@@ -244,6 +249,7 @@ def test_standby_server_is_rejected_until_promoted(ready: InstanceEnvironment) -
     assert ready.status() == READY
 
 
+@pytest.mark.exhaustive
 def test_dns_resolved_server_needs_no_ip_address_in_certificate(
     env: InstanceEnvironment, authority: Authority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -267,6 +273,7 @@ def test_dns_resolved_server_needs_no_ip_address_in_certificate(
         env.server.present(own)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("hostaddr", ["127.0.0.1", "::"])
 def test_certificate_of_another_ca_is_reported(env, authority, tmp_path, hostaddr):
     untrusted = Authority(tmp_path / "other").issue(
@@ -441,6 +448,7 @@ def set_sweep_age(env: InstanceEnvironment, ago: str) -> None:
     env.server.sql(age.format(sql.Identifier(env.schema)), [ago])
 
 
+@pytest.mark.exhaustive
 def test_sweep_marks_only_rows_of_verifiably_deleted_tenants(
     ready: InstanceEnvironment, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -499,6 +507,7 @@ def test_recreated_instance_reports_adopt_command(
     assert ready.status().message == f"{READY.message}; {hint}"
 
 
+@pytest.mark.exhaustive
 def test_same_name_instance_in_another_cluster_is_not_reported(
     ready: InstanceEnvironment,
 ) -> None:
@@ -539,6 +548,7 @@ def test_failed_sweep_write_keeps_instance_ready(
     assert states(ready) == {"gone": "unmanaged"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("question", ["/postgresqltenants", "/postgresqltenants/gone"])
 def test_sweep_marks_nothing_while_tenant_lookup_fails(
     ready: InstanceEnvironment, question: str

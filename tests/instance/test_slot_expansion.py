@@ -2,9 +2,13 @@
 
 import uuid
 
+import pytest
+
 from hooks.clients.postgres.registry.table import Table
 from tests.support.accounts.closing import copies_of_login
 from tests.support.accounts.rotation import Account
+
+pytestmark = pytest.mark.exhaustive
 
 
 def plan_of_registered_roles(env):

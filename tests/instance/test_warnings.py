@@ -57,7 +57,8 @@ def test_warning_is_set_only_while_misconfigured_and_ready(env):
     assert warning_of(env, env.tenant()) == ""
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("text", "is_reported"),
     [
@@ -91,6 +92,7 @@ def test_failed_move_to_the_client_endpoint_is_a_warning(env):
         )
 
 
+@pytest.mark.exhaustive
 def test_limit_exception_without_a_tenant_is_a_warning(env):
     env.create_ready_tenant()
     env.make_tenant("pending")
@@ -130,7 +132,8 @@ def test_host_that_also_resolves_to_a_standby_is_a_warning(env, tmp_path, author
                 assert session.execute("SELECT pg_is_in_recovery()").fetchone() == (is_standby,)
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("scope", ["mount", "path"])
 def test_scheduled_deletion_of_the_credential_is_a_warning(env, tmp_path, scope):
     env.create_ready_tenant()

@@ -121,6 +121,7 @@ def test_owner_read_only_setting_does_not_block_controller(env):
     env.delete_login()
 
 
+@pytest.mark.exhaustive
 def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     configure(env, "synchronous_standby_names", "standby")
     env.name += "new"

@@ -25,6 +25,7 @@ def run_advice(env, message, *setup):
     env.as_superuser(*setup, filled_in, database=env.name)
 
 
+@pytest.mark.exhaustive
 def test_membership_in_the_admin_role(env, admin):
     # PostgreSQL rejects a cycle of memberships.
     env.as_superuser(f"REVOKE {{me}} FROM {admin} CASCADE", f"GRANT {admin} TO {{me}}")
@@ -39,6 +40,7 @@ def test_membership_in_the_admin_role(env, admin):
     assert env.status().reason == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_table_of_the_admin_role_keeps_its_own_name(env, admin):
     env.as_owner("CREATE TABLE t ()")
     env.create_ready_login()
@@ -52,6 +54,7 @@ def test_table_of_the_admin_role_keeps_its_own_name(env, admin):
     assert_ready_with(env, IN_SYNC)
 
 
+@pytest.mark.exhaustive
 @rows(
     "grant",
     {

@@ -6,6 +6,8 @@ from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.connecting.idle import IdleSessions
 from tests.support.postgres.connections import Connections
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def connections(env, monkeypatch):

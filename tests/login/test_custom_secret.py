@@ -102,6 +102,7 @@ def test_ca_placeholder_is_filled_or_reported(env, authority, monkeypatch, size,
     assert ("$(ca.crt) is empty" in message) == bool(problem)
 
 
+@pytest.mark.exhaustive
 def test_documented_keys_for_env_from_log_in_after_a_rotation(env, authority):
     (tenant,) = examples(DOCS / "guides" / "charts.md")
     account = Account(env)

@@ -66,6 +66,7 @@ def test_login_row_policy_never_applies_to_owner(env, role):
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_owner_membership_in_login_is_revoked_or_reported(env, role):
     secure_rows(env, role)
     env.postgres.sql(f"GRANT {role} TO {env.name}", login=env.postgres.admin)
@@ -99,6 +100,7 @@ def test_login_credentials_can_terminate_own_sessions(env):
         assert try_sql(session, "SELECT pg_sleep(5)") != SUCCEEDED
 
 
+@pytest.mark.exhaustive
 def test_restored_excess_privileges_are_revoked_without_new_grants(env, role):
     set_access(env, "ReadWrite")
     archive = dump(env)
@@ -129,6 +131,7 @@ def test_restore_into_new_database_keeps_owner_revokes(env, role):
     assert attempt(env, "TABLE pay") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
     env.as_owner(
         "DROP OWNED BY CURRENT_USER", "CREATE SCHEMA app CREATE TABLE a () CREATE TABLE b ()"
@@ -206,6 +209,7 @@ def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
     assert attempt(env, "DELETE FROM later") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_indirect_privileges_are_reported(env, role):
     env.as_superuser(
         f"CREATE ROLE {{aside}} IN ROLE pg_read_all_stats ROLE {role}",
@@ -297,6 +301,7 @@ def test_superuser_grant_blocks_deletion_until_remediated(env, role):
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_tenant_recreated_with_another_database_is_conflict(env):
     env.delete()

@@ -296,6 +296,7 @@ def test_function_of_an_extension_is_reported_only_if_the_login_cannot_execute_i
     assert allowed(env, call) == [call]
 
 
+@pytest.mark.exhaustive
 def test_absent_name_that_looks_like_sql_or_a_pattern_has_a_hint(env):
     listed = [functions("public", "f(int)", "public.f", "*", "later")]
     env.create_ready_login(access="Custom", grants=[empty_entry("public")], functionGrants=listed)

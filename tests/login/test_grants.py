@@ -111,6 +111,7 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
     assert response.recheck > 5 * NAMED_RECHECK
 
 
+@pytest.mark.exhaustive
 def test_missing_privileges_have_a_condition_that_excess_does_not_hide(env):
     def missing_status():
         found = env.get(LOGINS, "reader", NAMESPACE)
@@ -131,6 +132,7 @@ def warning_of(env):
     return manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Warning").get("message")
 
 
+@pytest.mark.exhaustive
 def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     env.as_owner(TABLES, "CREATE FUNCTION reporting.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
     omitted = {"schema": "reporting", "access": "ReadWrite"}
@@ -221,6 +223,7 @@ def test_login_is_ready_while_none_of_its_tables_exists(env):
     assert attempt(env, "TABLE outbox") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_manual_grants_and_revokes_are_undone(env, role):
     env.as_owner(f"""
         REVOKE ALL ON outbox, outbox_i_seq FROM {role}; REVOKE ALL ON SCHEMA reporting FROM {role};
@@ -306,6 +309,7 @@ def test_tables_get_only_the_sequences_that_they_need(env):
     ]
 
 
+@pytest.mark.exhaustive
 def test_privileges_on_an_unlisted_foreign_table_are_revoked(env, role):
     env.as_superuser(
         "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER remote FOREIGN DATA WRAPPER w",
@@ -318,8 +322,9 @@ def test_privileges_on_an_unlisted_foreign_table_are_revoked(env, role):
     assert env.query_column(query, role, database=env.name) == [False]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("kind", "definition", "is_transferable"),
     [
@@ -487,6 +492,7 @@ def test_names_that_the_database_cannot_hold_are_absent(shared_env):
         session.execute(f'TABLE "{long}"')
 
 
+@pytest.mark.exhaustive
 def test_manual_revoke_from_a_level_points_to_custom(env):
     env.as_owner(TABLES)
     env.create_ready_login()

@@ -9,6 +9,8 @@ from hooks_demo.servers.postgres import HBA, Credentials
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION
 
+pytestmark = pytest.mark.exhaustive
+
 NOT_ADMITTED, NO_CONNECT = "pg_hba.conf", "permission denied for database"
 
 

@@ -13,6 +13,8 @@ from tests.support.accounts.privileges import allowed, empty_entry, entry, set_a
 from tests.support.builders import merged
 from tests.support.tables import rows
 
+pytestmark = pytest.mark.exhaustive
+
 OMITTED = {"access": "Custom", "grants": [{"schema": "public"}]}
 NULL = {"access": "Custom", "grants": [{"schema": "public", "tables": None}]}
 

@@ -7,6 +7,8 @@ from tests.support.accounts.privileges import allowed, entry, set_access
 from tests.support.faults import FaultInjector, Killed
 from tests.support.tables import rows
 
+pytestmark = pytest.mark.exhaustive
+
 WRITES = ["DELETE FROM pay", "CREATE TEMPORARY TABLE scratch ()"]
 
 

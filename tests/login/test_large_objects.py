@@ -42,6 +42,7 @@ def count(env):
     return env.query_column("SELECT count(*) FROM pg_largeobject_metadata", database=env.name)[0]
 
 
+@pytest.mark.exhaustive
 def test_each_fix_repairs_the_dump_and_the_deletion(env):
     env.as_owner(CREATE)
     env.create_ready_login()

@@ -33,6 +33,7 @@ def test_login_becomes_ready_and_secret_grants_read_access(env: TenantEnvironmen
         assert try_sql(reader, "INSERT INTO early VALUES (1)") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_idle_sync_writes_nothing_and_repeats_response(env: TenantEnvironment) -> None:
     env.create_ready_login()
     before = env.login_rows()
@@ -43,6 +44,7 @@ def test_idle_sync_writes_nothing_and_repeats_response(env: TenantEnvironment) -
     assert env.login_rows() == before
 
 
+@pytest.mark.exhaustive
 def test_unvalidated_instance_edit_does_not_change_status(env: TenantEnvironment) -> None:
     env.create_ready_login()
     tenant_before = env.tenant()
@@ -131,6 +133,7 @@ def test_login_can_be_deleted_after_its_tenant(env: TenantEnvironment, policy: s
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_recreated_login_finishes_deletion_of_predecessor(env: TenantEnvironment) -> None:
     first = env.create_ready_login()
     env.query_column(
@@ -146,6 +149,7 @@ def test_recreated_login_finishes_deletion_of_predecessor(env: TenantEnvironment
         pass
 
 
+@pytest.mark.exhaustive
 def test_adoption_by_another_namespace_locks_out_previous_logins(
     env: TenantEnvironment,
 ) -> None:
@@ -165,6 +169,7 @@ def test_adoption_by_another_namespace_locks_out_previous_logins(
         pass
 
 
+@pytest.mark.exhaustive
 def test_deleting_one_login_does_not_affect_another(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login("reader")
@@ -188,6 +193,7 @@ def test_existing_login_can_read_recreated_tenant(env: TenantEnvironment) -> Non
         assert try_sql(reader, "TABLE fresh") == SUCCEEDED
 
 
+@pytest.mark.exhaustive
 def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironment) -> None:
     env.as_owner("CREATE SCHEMA app")
     env.create_ready_login(access="ReadWrite")
@@ -238,6 +244,7 @@ def test_existing_role_is_not_taken_over(env: TenantEnvironment, role: str) -> N
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_its_children_stay_while_nothing_can_be_read(env: TenantEnvironment) -> None:
     env.create_ready_login()
     (before,) = env.sync_login().children

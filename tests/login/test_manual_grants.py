@@ -8,6 +8,8 @@ from tests.support.docs.advice import psql
 from tests.support.docs.pages import page_with_heading, rows, section, sql_blocks
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 TITLE = "Grants that stay"
 OF_SUPERUSER = (
     "CREATE FOREIGN DATA WRAPPER postgres_fdw",
@@ -49,7 +51,7 @@ def _writer(env):
 
 
 @pytest.mark.matrix
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("access", "lists", "unmet"),
     [

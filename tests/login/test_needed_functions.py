@@ -123,6 +123,7 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
         assert allowed(env, *statements) == statements, name
 
 
+@pytest.mark.exhaustive
 def test_default_is_reported_to_a_writer_and_not_granted(env):
     env.as_owner(CLOSE_FUNCTIONS, OBJECTS, CASES["a default"][0])
     env.create_ready_login(access="Custom", grants=[entry("app")])

@@ -46,6 +46,7 @@ def test_another_role_of_the_same_name_is_untouched(env, previous):
     assert env.login_resources() == {"role"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("previous")
 def test_password_of_another_owner_is_kept(env):
     path = f"{env.path}/reader"
@@ -56,6 +57,7 @@ def test_password_of_another_owner_is_kept(env):
     assert env.status_of("reader").reason == "Conflict"
 
 
+@pytest.mark.exhaustive
 def test_role_that_cannot_be_dropped_loses_its_access(env, previous):
     credentials = previous.credentials()
     create_table_of(env, previous.role)
@@ -69,6 +71,7 @@ def test_role_that_cannot_be_dropped_loses_its_access(env, previous):
     assert env.query_column("SELECT count(*) FROM kept", database=env.name) == [0]
 
 
+@pytest.mark.exhaustive
 def test_slot_is_dropped_although_another_role_has_the_original_name(env, previous):
     slot = previous.start()
     env.as_superuser(
@@ -78,6 +81,7 @@ def test_slot_is_dropped_although_another_role_has_the_original_name(env, previo
     assert slot.name not in previous.roles()
 
 
+@pytest.mark.exhaustive
 def test_slot_that_cannot_be_dropped_does_not_keep_the_other_open(env, previous):
     first = previous.start()
     second = previous.next_interval()
@@ -88,6 +92,7 @@ def test_slot_that_cannot_be_dropped_does_not_keep_the_other_open(env, previous)
     assert previous.attribute("rolcanlogin", second.name) is False
 
 
+@pytest.mark.exhaustive
 def test_predecessor_that_never_had_a_role_is_replaced(env):
     env.make_login()
     with suppress(Killed):

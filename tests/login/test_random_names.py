@@ -22,6 +22,8 @@ from tests.support.accounts.privileges import (
 )
 from tests.support.postgres.sqlstates import SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 PIECES = [
     *"\"'\\;,.()*% \n\t{}aAé\U0001f418\x85\u2028",
     *("--", "/*", "$$", "%s", "%(role)s", "{0}", '""', "(int)", ") ON pay TO PUBLIC;", "ALL"),

@@ -19,7 +19,7 @@ from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.postgres_versions import NEWEST, OLDEST
 
-pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=NEWEST)]
+pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=NEWEST), pytest.mark.exhaustive]
 
 
 def accept(env: TenantEnvironment, message: str) -> None:
@@ -38,7 +38,6 @@ def accept(env: TenantEnvironment, message: str) -> None:
 
 
 @pytest.mark.rotated
-@pytest.mark.exhaustive
 @pytest.mark.custom(since=OLDEST)
 def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env: TenantEnvironment, restore: Restore
@@ -61,7 +60,6 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     assert env.credentials_of("reader") == credentials
 
 
-@pytest.mark.exhaustive
 def test_login_role_missing_after_restore_is_recreated(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -78,7 +76,6 @@ def test_login_role_missing_after_restore_is_recreated(
         assert try_sql(reader, "SELECT 1") == SUCCEEDED
 
 
-@pytest.mark.exhaustive
 def test_login_names_adopt_command_after_legacy_tenant_adoption(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -118,7 +115,6 @@ def test_deleting_login_keeps_secret_until_ownership_is_verified(
     assert env.login_resources() == set()
 
 
-@pytest.mark.exhaustive
 def test_adopt_unblocks_deletion_of_login_without_tenant(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -160,7 +156,6 @@ def forget(env: TenantEnvironment) -> None:
     env.as_superuser(f"DROP ROLE {roles}", "DELETE FROM tenant_registry.login")
 
 
-@pytest.mark.exhaustive
 def test_login_newer_than_backup_is_recreated_with_same_password(
     env: TenantEnvironment,
 ) -> None:
@@ -175,7 +170,6 @@ def test_login_newer_than_backup_is_recreated_with_same_password(
         assert try_sql(reader, "SELECT 1") == SUCCEEDED
 
 
-@pytest.mark.exhaustive
 def test_login_newer_than_backup_can_be_deleted(env: TenantEnvironment) -> None:
     env.create_ready_login()
     forget(env)
@@ -194,7 +188,6 @@ def test_login_deletion_reports_conflict_when_tenant_row_is_missing(
     assert env.status_of("reader").reason == "Conflict"
 
 
-@pytest.mark.exhaustive
 def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnvironment) -> None:
     env.create_ready_login("reader")
     env.create_ready_login("worker")

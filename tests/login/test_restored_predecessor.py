@@ -16,6 +16,8 @@ from tests.support.docs.access import Leaver, run_sql
 from tests.support.docs.pages import sql_blocks
 from tests.support.postgres.replication import REPLICATION_HBA, Copy
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def env(openbao, authority, tmp_path):
@@ -45,7 +47,7 @@ def remove_leftover_login(env):
     env.delete_login()
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("successor", "is_rotating"),
     [("reader", False), ("renamed", False), ("renamed", True)],
@@ -83,7 +85,6 @@ def test_advice_ends_the_deletion_and_removes_the_role(env, stack, successor, is
     assert_locked_out(leaver)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("change", "is_named"),
     [("role_oid = 7", True), ("namespace = 'team-z'", False)],

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.accounts.privileges import follow
 
-pytestmark = pytest.mark.matrix
+pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
 PREDEFINED = "(a predefined role that affects other Tenants)"
 CAUTION = "First check whether the application relies on that: see docs/reference/drift.md"

@@ -1,6 +1,10 @@
 """A login's deletion revokes what the owner has granted to its slots."""
 
+import pytest
+
 from tests.support.accounts.rotation import Account
+
+pytestmark = pytest.mark.exhaustive
 
 
 def test_deletion_completes_when_only_a_slot_has_a_grant(env):

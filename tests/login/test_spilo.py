@@ -12,7 +12,7 @@ from tests.support.accounts.privileges import (
 )
 from tests.support.postgres.operators import SPILO_OBJECTS, start_spilo
 
-pytestmark = pytest.mark.matrix
+pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
 EMPTY_LIST = "ALTER DATABASE {me} SET extwlist.extensions = ''"
 

@@ -38,6 +38,8 @@ from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.server.process import restored_logging
 from tests.support.tables import rows
 
+pytestmark = pytest.mark.exhaustive
+
 ENCODINGS = {
     "SQL_ASCII": (b"\xf6", "é"),
     "WIN1252": (b"\x81", "é"),
@@ -173,7 +175,6 @@ def raw_sessions(monkeypatch):
 EVERY_ENCODING = pytest.mark.parametrize("encoding", ENCODINGS)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release", keep="SQL_ASCII")
 @pytest.mark.parametrize("encoding", ["SQL_ASCII", "WIN1252", "EUC_JP"])
 @rows("create", OBJECTS)
@@ -199,7 +200,6 @@ def test_login_is_narrowed_created_and_deleted_beside_such_an_object(env, databa
 
 
 @pytest.mark.matrix
-@pytest.mark.variants("exhaustive")
 @EVERY_ENCODING
 def test_such_a_table_is_granted_and_revoked_also_in_an_open_transaction(env, database):
     database.as_owner(OBJECTS["table"])
@@ -215,7 +215,6 @@ def test_such_a_table_is_granted_and_revoked_also_in_an_open_transaction(env, da
     assert_idle(Account(env, "reader"))
 
 
-@pytest.mark.variants("exhaustive", keep="WIN1252")
 @EVERY_ENCODING
 def test_custom_login_keeps_its_listed_objects_outside_ascii(env, database):
     name = database.letter
@@ -251,7 +250,6 @@ def test_custom_login_keeps_its_listed_objects_outside_ascii(env, database):
     assert not is_alive(holder)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("encoding", ["WIN1252"])
 def test_name_that_appears_during_a_change_leaves_the_others_spelled_right(
     env, database, monkeypatch
@@ -276,7 +274,6 @@ def test_name_that_appears_during_a_change_leaves_the_others_spelled_right(
     assert database.attempt(READ_ODD) == DENIED
 
 
-@pytest.mark.exhaustive
 def test_holder_of_such_a_table_is_found_by_a_session_that_has_read_nothing(env, database):
     database.as_owner(OBJECTS["table"])
     env.create_ready_login(access="ReadWrite")
@@ -291,7 +288,6 @@ def test_holder_of_such_a_table_is_found_by_a_session_that_has_read_nothing(env,
     assert not is_alive(writer)
 
 
-@pytest.mark.exhaustive
 def test_need_of_a_table_is_reported_if_only_it_has_such_a_name(env, database):
     database.as_owner(
         "CREATE FUNCTION {odd}(int) RETURNS bool LANGUAGE sql AS 'SELECT true'",
@@ -305,7 +301,6 @@ def test_need_of_a_table_is_reported_if_only_it_has_such_a_name(env, database):
     assert r'EXECUTE on routine public."a\xf6 ' in match_of(env)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("encoding", ["UTF8"])
 @pytest.mark.usefixtures("database")
 def test_owner_of_a_table_can_have_such_a_name_in_a_utf8_database(env):
@@ -329,7 +324,6 @@ def test_owner_of_a_table_can_have_such_a_name_in_a_utf8_database(env):
     assert_ready_with(env, MISSING)
 
 
-@pytest.mark.exhaustive
 def test_no_first_list_of_functions_is_advised_that_would_revoke_such_a_one(env, database):
     env.create_ready_login(access="Custom", grants=[entry("public")])
     database.as_owner(OBJECTS["function"])
@@ -377,7 +371,6 @@ def test_status_why_events_and_logs_spell_the_bytes_as_escapes(env, database):
     assert_is_text([json.loads(line) for line in log.getvalue().splitlines()])
 
 
-@pytest.mark.exhaustive
 def test_blocked_deletion_names_such_an_object_as_text(env, database):
     env.create_ready_login()
     superuser = database.connect(env.postgres.superuser)
@@ -391,7 +384,6 @@ def test_blocked_deletion_names_such_an_object_as_text(env, database):
     assert_is_text(env.login_manifest()["status"])
 
 
-@pytest.mark.exhaustive
 def test_raw_session_ends_with_its_sync_and_never_enters_the_pool(
     env, database, raw_sessions, monkeypatch
 ):
@@ -414,7 +406,6 @@ def test_raw_session_ends_with_its_sync_and_never_enters_the_pool(
     assert not any(each in released for each in raw_sessions)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("encoding", ["UTF8", "SQL_ASCII", "WIN1252"])
 @pytest.mark.usefixtures("database")
 def test_other_databases_have_no_raw_session(env, raw_sessions):

@@ -10,6 +10,8 @@ from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import attempt, follow
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 PASSWORD = "a-new-password"
 
 
@@ -45,7 +47,6 @@ TENANT_PROBLEMS = {
 }
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("problem", TENANT_PROBLEMS)
 def test_tenant_password_change_applies_despite_reported_problem(env, problem):
     TENANT_PROBLEMS[problem](env)
@@ -84,7 +85,6 @@ LOGIN_PROBLEMS = {
 }
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("problem", LOGIN_PROBLEMS)
 def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, problem):
     env.as_owner("CREATE TABLE t ()")
@@ -97,7 +97,6 @@ def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, proble
         assert try_sql(session, "DELETE FROM t") == DENIED
 
 
-@pytest.mark.exhaustive
 def test_access_upgrade_waits_while_problem_is_reported(env):
     env.as_owner("CREATE TABLE t ()")
     env.create_ready_login()
@@ -110,7 +109,6 @@ def test_access_upgrade_waits_while_problem_is_reported(env):
     assert env.credentials_of("reader").password == PASSWORD
 
 
-@pytest.mark.exhaustive
 def test_failing_password_change_does_not_block_downgrade(env):
     env.as_owner("CREATE TABLE t ()")
     env.create_ready_login(access="ReadWrite")
@@ -122,7 +120,6 @@ def test_failing_password_change_does_not_block_downgrade(env):
         assert try_sql(session, "ROLLBACK", "DELETE FROM t") == DENIED
 
 
-@pytest.mark.exhaustive
 def test_failing_downgrade_does_not_block_password_change(env):
     env.create_ready_login(access="ReadWrite")
     with env.session(env.owner_credentials()) as owner:

@@ -222,6 +222,7 @@ def test_base_table_is_reported_and_not_granted(env):
     assert attempt(env, "TABLE app.v") == SUCCEEDED
 
 
+@pytest.mark.exhaustive
 def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
     env.as_owner(
         f"CREATE TABLE t (a int, b int, c int); CREATE VIEW v {INVOKER} SELECT a, b FROM t"
@@ -237,6 +238,7 @@ def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
     assert allowed(env, "TABLE v", "SELECT c FROM t") == ["TABLE v"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(since=14)
 def test_table_that_a_listed_function_reads_is_reported(env):
     env.as_owner(f"CREATE TABLE t (a int, b int); {FUNCTION} BEGIN ATOMIC SELECT a FROM t; END")
@@ -295,6 +297,7 @@ def test_cycles_and_shared_views_are_followed_once_without_locking_a_table(env):
         assert_ready_with(env, IN_SYNC)
 
 
+@pytest.mark.exhaustive
 def test_ordinary_views_are_not_followed(env, monkeypatch):
     env.as_owner(f"CREATE TABLE t (a serial); {FUNCTION} AS 'SELECT 1'; {CALLS} FROM t")
     monkeypatch.setattr("hooks.clients.postgres.privileges.needs.MAX_DEPENDENCIES", 0)

@@ -110,6 +110,7 @@ def test_login_that_works_is_ready_although_its_tenant_fails(env, kubectl):
     assert outcome.stdout[0] == "pglogin team-a/reader: Ready"
 
 
+@pytest.mark.exhaustive
 def test_login_that_lacks_privileges_counts_as_ready_and_fails(env, kubectl):
     env.create_ready_tenant()
     env.create_ready_login(access="Custom", grants=[{"schema": "public", "tables": ["absent"]}])

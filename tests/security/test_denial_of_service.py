@@ -24,7 +24,7 @@ from tests.support.server.forged_requests import ingestion, post, router
 from tests.support.server.process import until, workers
 from tests.support.tables import rows
 
-pytestmark = pytest.mark.servers
+pytestmark = [pytest.mark.servers, pytest.mark.exhaustive]
 
 MANY = 250
 """More connections than the server keeps open."""
@@ -65,7 +65,6 @@ HEAD = b"POST /tenant/sync HTTP/1.1\r\nHost: localhost\r\nContent-Length: 900000
 BODY = HEAD + b"Authorization: Bearer STOLEN\r\n\r\n"
 
 
-@pytest.mark.exhaustive
 @rows(
     ("tls", "beginning", "drop"),
     {
@@ -124,7 +123,6 @@ def test_unauthenticated_request_bodies_use_bounded_memory(shared_env: DemoEnvir
     assert peak_mb(shared_env.sandbox) - before < 60
 
 
-@pytest.mark.exhaustive
 def test_concurrent_deeply_nested_objects_stay_within_memory_limit(
     shared_env: DemoEnvironment,
 ) -> None:
@@ -178,7 +176,6 @@ def ingestion_request(sandbox: Sandbox, team: str, port: int | None = None) -> M
     return {"parent": parent, "related": related}
 
 
-@pytest.mark.exhaustive
 def test_namespace_with_unresponsive_servers_does_not_starve_others(
     shared_env: DemoEnvironment, silent: int
 ) -> None:

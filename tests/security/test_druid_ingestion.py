@@ -248,6 +248,7 @@ def test_redirect_is_not_followed(team: Team) -> None:
             assert inner.seen == []
 
 
+@pytest.mark.exhaustive
 def test_task_lookups_are_bounded_when_router_claims_every_task(team: Team) -> None:
     task_status = http_response(b'{"task": "x", "status": {"id": "x", "statusCode": "SUCCESS"}}')
     with Listener(gets=task_status) as listener:
@@ -279,6 +280,7 @@ def test_hostile_spec_is_rejected(text: str) -> None:
     assert isinstance(found, Invalid)
 
 
+@pytest.mark.exhaustive
 def test_ingestion_with_hostile_spec_can_be_deleted(team: Team) -> None:
     text = '{"a": "' + "\\ud800" * 70_000 + '"}'
     team.apply(router(team.namespace, team.druid.port), ingestion(team.namespace, text))

@@ -17,7 +17,7 @@ from tests.support.results import Status
 from tests.support.server.forged_requests import post
 from tests.support.server.process import workers
 
-pytestmark = pytest.mark.servers
+pytestmark = [pytest.mark.servers, pytest.mark.exhaustive]
 
 TEAM, OTHERS = "strangers", "victims"
 
@@ -77,7 +77,6 @@ def memory(pid: int, line: str) -> int:
     return int(status.partition(f"{line}:")[2].split()[0]) // 1024
 
 
-@pytest.mark.exhaustive
 def test_long_sql_literal_uses_bounded_memory(
     shared_env: DemoEnvironment, attacker: Attacker
 ) -> None:

@@ -66,6 +66,7 @@ def test_login_cannot_reference_tenant_in_another_namespace(shared_env: DemoEnvi
     )
 
 
+@pytest.mark.exhaustive
 def test_login_conflicts_with_existing_role_without_revealing_owner(
     shared_env: DemoEnvironment,
 ) -> None:
@@ -80,6 +81,7 @@ def test_login_conflicts_with_existing_role_without_revealing_owner(
     assert login_status(shared_env, "teller").reason == "Ready"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("access", ["ReadOnly", "ReadWrite"])
 def test_login_cannot_escalate_privileges(shared_env: DemoEnvironment, access: str) -> None:
     name = f"guest{access.lower()}"
@@ -111,6 +113,7 @@ def test_login_cannot_escalate_privileges(shared_env: DemoEnvironment, access: s
         pass
 
 
+@pytest.mark.exhaustive
 def test_login_cannot_block_its_deletion(shared_env: DemoEnvironment) -> None:
     shared_env.apply(tenant("hotel"))
     run(shared_env, "hotel", "CREATE TABLE rooms (a int)")
@@ -131,6 +134,7 @@ def test_login_cannot_block_its_deletion(shared_env: DemoEnvironment) -> None:
     )
 
 
+@pytest.mark.exhaustive
 def test_login_password_is_absent_from_logs_status_and_events(shared_env: DemoEnvironment) -> None:
     shared_env.apply(tenant("quiet"), login("mouse", "quiet"))
     data = shared_env.get(SECRET, TEAM, "mouse-login")["data"]

@@ -57,6 +57,7 @@ def test_untrusted_extension_is_not_installed_in_opened_database(
     assert shared_env.sandbox.postgres.sql(installed, database="planter") == [(0,)]
 
 
+@pytest.mark.exhaustive
 def test_other_tenant_cannot_connect_to_database_during_provisioning(
     shared_env: DemoEnvironment,
 ) -> None:
@@ -82,6 +83,7 @@ def test_other_tenant_cannot_connect_to_database_during_provisioning(
     assert inside == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("reached", ["pg_execute_server_program", "neighbour", "a_dba"])
 def test_privileged_role_membership_is_reported(shared_env: DemoEnvironment, reached: str) -> None:
     shared_env.apply(tenant("climber"), tenant("neighbour"))
@@ -111,6 +113,7 @@ def test_reserved_administrative_role_is_rejected_before_it_exists(
     assert shared_env.ready("pretender") == ("False", "InvalidSpec")
 
 
+@pytest.mark.exhaustive
 def test_grants_from_other_tenants_do_not_block_deletion(
     shared_env: DemoEnvironment,
 ) -> None:

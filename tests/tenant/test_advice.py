@@ -742,6 +742,7 @@ def test_reassigned_database_survives_deletion_with_its_tables(
     assert env.query_column(tables, database=f"{env.name}_kept") == ["kept"]
 
 
+@pytest.mark.exhaustive
 def test_reassigned_database_with_the_longest_name_can_be_kept(env, administrator):
     database = env.name.ljust(63, "x")
     env.create_ready_tenant(database=database)

@@ -1,5 +1,7 @@
 """Preparation of a new database before its owner can log in, and the Secret once Ready."""
 
+import pytest
+
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.faults import FaultInjector
@@ -36,6 +38,7 @@ def test_secret_works_after_password_change_during_provisioning(
     assert works(env)
 
 
+@pytest.mark.exhaustive
 def test_prepare_is_skipped_for_database_opened_by_earlier_release(
     env: TenantEnvironment,
 ) -> None:

@@ -115,6 +115,7 @@ def test_deleting_phase_restored_from_backup_deletes_nothing(env: TenantEnvironm
     assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
 
 
+@pytest.mark.exhaustive
 def test_retain_finalizes_despite_held_lock_and_sweep_marks_row(
     env: TenantEnvironment,
 ) -> None:
@@ -168,6 +169,7 @@ def test_deletion_without_instance_waits_until_policy_is_retain(env: TenantEnvir
     assert env.snapshot() == before
 
 
+@pytest.mark.exhaustive
 def test_deleting_instance_still_serves_its_tenants(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.cluster.delete(INSTANCES, None, "shared")
@@ -241,6 +243,7 @@ def test_nothing_is_deleted_while_credential_has_another_owner(env: TenantEnviro
     assert env.child() == child
 
 
+@pytest.mark.exhaustive
 def test_owner_sessions_and_transactions_do_not_block_deletion(
     env: TenantEnvironment,
 ) -> None:

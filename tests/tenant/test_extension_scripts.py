@@ -12,7 +12,10 @@ from tests.support.postgres.extensions import (
 )
 from tests.support.postgres.markers import plant_overloads
 
-pytestmark = pytest.mark.skipif(sys.platform == "darwin", reason="macOS refuses an edited binary")
+pytestmark = [
+    pytest.mark.skipif(sys.platform == "darwin", reason="macOS refuses an edited binary"),
+    pytest.mark.exhaustive,
+]
 
 SCRIPT = """
     DO $$ DECLARE

@@ -45,6 +45,7 @@ def test_recreated_tenant_does_not_take_over_retained_database(
     assert_takes_over_nothing(env)
 
 
+@pytest.mark.exhaustive
 def test_recreated_tenant_in_a_disallowed_namespace_awaits_its_adoption(env):
     env.create_ready_tenant(deletionPolicy="Retain")
     env.delete()
@@ -62,6 +63,7 @@ def test_recreated_tenant_in_a_disallowed_namespace_awaits_its_adoption(env):
     assert env.reason() == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_same_name_tenant_in_another_cluster_takes_over_nothing(
     env: TenantEnvironment, authority: Authority, tmp_path: Path
 ) -> None:
@@ -147,6 +149,7 @@ def move(env: TenantEnvironment, instance: str, database: str) -> None:
     assert manifests.condition(env.get(INSTANCES, instance), "Ready")["status"] == "True"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("lost", ["nothing", "status"])
 def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
     env: TenantEnvironment, empty: str, lost: str
@@ -169,6 +172,7 @@ def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
     assert env.child() == child
 
 
+@pytest.mark.exhaustive
 def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, empty: str) -> None:
     looks: list[str] = []
 
@@ -194,6 +198,7 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, e
     assert snapshot == before
 
 
+@pytest.mark.exhaustive
 def test_instance_ref_change_is_rejected_after_status_loss(
     env: TenantEnvironment, empty: str
 ) -> None:
@@ -214,6 +219,7 @@ def test_instance_ref_change_is_rejected_after_status_loss(
     assert env.child() == child
 
 
+@pytest.mark.exhaustive
 def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     before = env.snapshot()
@@ -267,6 +273,7 @@ def test_dropped_database_is_not_recreated(env: TenantEnvironment) -> None:
     assert_status_shown("The database was dropped or replaced", env.status())
 
 
+@pytest.mark.exhaustive
 def test_manually_recreated_database_is_conflict_and_not_dropped(
     env: TenantEnvironment,
 ) -> None:

@@ -54,6 +54,7 @@ def test_new_tenant_waits_for_the_statements_and_an_existing_one_stays_ready(env
     assert warning(env) == ""
 
 
+@pytest.mark.exhaustive
 def test_statements_name_the_superuser_of_a_fork(openbao, authority, tmp_path):
     with (
         PostgresServer.start(tmp_path / "fork", authority) as server,

@@ -38,6 +38,7 @@ def test_team_can_neither_create_nor_drop_the_schema(env, schema):
         assert try_sql(team, f"CREATE TABLE {schema}.planted ()") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_owner_cannot_log_in_until_the_admin_role_can_connect(env):
     env.set_hba_rules(f"host {env.name} {env.postgres.admin.name} all reject", EVERYWHERE)
     env.make_tenant()

@@ -7,6 +7,8 @@ from tests.support.docs.advice import psql
 from tests.support.docs.database_messages import assert_documented
 from tests.support.docs.pages import sql_blocks
 
+pytestmark = pytest.mark.exhaustive
+
 TITLE = "A trigger fails"
 WITHOUT_SCHEMA = "INSERT INTO seen VALUES (session_user)"
 WITHOUT_PRIVILEGE = "INSERT INTO public.seen VALUES (session_user)"
@@ -43,7 +45,7 @@ def test_new_schema_points_to_the_trigger(env):
     assert_documented(env, TITLE, env.ready())
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("statement", "sqlstate"),
     [
@@ -83,7 +85,7 @@ def delete(env):
     return "reader"
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("change", [create, narrow, delete])
 def test_change_of_a_login_points_to_the_trigger(env, change):
     env.create_ready_login(access="ReadWrite")
@@ -100,7 +102,6 @@ def test_tenant_points_to_the_login_trigger(env):
     assert_documented(env, TITLE, env.ready(), index=1)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.postgresql(since=17)
 @pytest.mark.parametrize("change", [create, narrow, delete])
 def test_change_of_a_login_points_to_the_login_trigger(env, change):
@@ -120,7 +121,6 @@ def test_login_trigger_is_not_taken_for_a_wrong_password(env):
     assert env.snapshot() == before
 
 
-@pytest.mark.exhaustive
 @pytest.mark.postgresql(since=17)
 def test_tenant_recovers_once_the_login_trigger_is_fixed_as_documented(env):
     add_trigger(env, WITHOUT_PRIVILEGE, event="login")

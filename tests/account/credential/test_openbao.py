@@ -47,6 +47,7 @@ def behind_proxy(
         yield lambda services: replace(services, credentials=behind.bind(services.deadline))
 
 
+@pytest.mark.exhaustive
 def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.openbao.seal()
@@ -130,7 +131,7 @@ def test_stale_credential_read_changes_nothing(env: TenantEnvironment) -> None:
     assert env.child() == child
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("times", [1, 9])
 def test_stale_read_does_not_revert_password_before_status_update(
     env: TenantEnvironment, times: int

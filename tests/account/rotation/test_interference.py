@@ -7,8 +7,9 @@ from tests.support.accounts.rotation import Account, attempt_blocked_rotation
 from tests.support.builders import merged
 from tests.support.docs.advice import commands_in
 
+pytestmark = pytest.mark.exhaustive
 
-@pytest.mark.variants("exhaustive")
+
 @pytest.mark.parametrize("slot", ["a", "b"])
 def test_role_with_slot_name_is_reported_and_untouched(env, slot):
     account = Account(env)
@@ -39,7 +40,6 @@ def test_new_account_cannot_take_slot_name(env):
     assert published.name == name
 
 
-@pytest.mark.exhaustive
 def test_import_grants_access_to_original_role_not_to_slots(env):
     account = Account(env)
     rotating = env.name
@@ -57,7 +57,6 @@ def test_import_grants_access_to_original_role_not_to_slots(env):
         assert session.info.user == f"{rotating}_a"
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("key", ["extra", "password"])
 def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
     account = Account(env)
@@ -76,7 +75,6 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
         assert published.name == f"{env.name}_b"
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations):
     account = Account(env)

@@ -15,8 +15,9 @@ from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.postgres_versions import NEWEST
 from tests.support.server.process import until
 
+pytestmark = pytest.mark.exhaustive
 
-@pytest.mark.exhaustive
+
 @pytest.mark.custom(since=NEWEST)
 def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
     env.create_ready_login()
@@ -43,7 +44,6 @@ def test_slot_is_recreated_after_restore_from_before_rotation(env):
     assert env.status().reason == "Ready"
 
 
-@pytest.mark.exhaustive
 def test_vault_restore_reenables_retired_role(env):
     account = Account(env)
     first = account.credentials()
@@ -86,7 +86,6 @@ def rotate_and_retain(env):
     return Retained(account, current)
 
 
-@pytest.mark.exhaustive
 def test_retained_database_keeps_credential_and_rotates_after_adoption(env):
     account, current = rotate_and_retain(env)
     env.make_tenant()
@@ -98,7 +97,6 @@ def test_retained_database_keeps_credential_and_rotates_after_adoption(env):
     assert published.name == f"{env.name}_a"
 
 
-@pytest.mark.exhaustive
 def test_adoption_without_the_annotation_turns_rotation_off_and_keeps_the_slot_valid(env):
     account, current = rotate_and_retain(env)
     env.make_tenant()
@@ -123,7 +121,6 @@ def test_moved_database_rejects_slots_of_previous_tenant(env):
     assert not account.works(current)
 
 
-@pytest.mark.exhaustive
 def test_moved_database_keeps_lock_of_administrator(env):
     account = rotate_and_retain(env).account
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
@@ -134,7 +131,6 @@ def test_moved_database_keeps_lock_of_administrator(env):
     assert "is set to NOLOGIN" in env.status().message
 
 
-@pytest.mark.exhaustive
 def test_documented_sql_removes_retained_database_with_slots(env):
     account, current = rotate_and_retain(env)
     (uid,) = env.query_column(

@@ -5,6 +5,8 @@ import pytest
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.rotation import Account
 
+pytestmark = pytest.mark.exhaustive
+
 
 def test_retired_slot_is_retired_again_while_the_tenant_is_not_ready(env):
     account = Account(env)
@@ -29,7 +31,6 @@ def test_other_role_with_the_name_of_a_retired_slot_is_left_alone(env):
     assert account.attribute("rolcanlogin", name) is True
 
 
-@pytest.mark.exhaustive
 def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     account = Account(env)
     account.rotate_twice()
@@ -40,7 +41,6 @@ def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     assert "has expired" in env.status().message
 
 
-@pytest.mark.exhaustive
 def test_outdated_record_does_not_shorten_the_overlap_of_the_role_in_use(env):
     account = Account(env)
     current = account.start()

@@ -24,6 +24,7 @@ def test_rotation_lifecycle_of_tenant_and_login(env):
     assert_lifecycle_of_both_kinds(env)
 
 
+@pytest.mark.exhaustive
 def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     Account(env).start()
     first = env.sync()
@@ -54,6 +55,7 @@ def test_username_and_password_are_read_together_before_the_username_changes(env
     assert env.credential().staged.password not in repr(env.secret())
 
 
+@pytest.mark.exhaustive
 def test_previous_password_lasts_one_interval_after_secret_update(env):
     account = Account(env)
     previous = account.start()
@@ -126,6 +128,7 @@ def test_pg_hba_must_admit_the_slots(env):
         env.set_hba_rules("host all all 127.0.0.1/32 scram-sha-256")
 
 
+@pytest.mark.exhaustive
 def test_settings_and_the_connection_limit_follow_the_original_role(env):
     account = Account(env)
     account.sql("""ALTER ROLE CURRENT_USER SET search_path = "$user", "A,""b", public""")
@@ -141,6 +144,7 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
     assert account.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user") == [(9,)]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 @pytest.mark.parametrize("name", ["local_preload_libraries", "search_path"])
 def test_emptied_list_is_copied_as_it_is(env, name):
@@ -170,6 +174,7 @@ def test_superuser_only_setting_is_reported_without_its_value(env):
     assert published.name == f"{env.name}_a"
 
 
+@pytest.mark.exhaustive
 def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     account = Account(env)
     current = account.start()
@@ -181,6 +186,7 @@ def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     assert published.name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 def test_slot_without_default_role_is_repaired(env):
     account = Account(env)
     account.start()
@@ -189,7 +195,8 @@ def test_slot_without_default_role_is_repaired(env):
     assert account.works(published)
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     "change", ["ALTER ROLE %s NOLOGIN", "ALTER ROLE %s CREATEDB", "GRANT pg_read_all_data TO %s"]
 )
@@ -206,6 +213,7 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     assert env.reason() == "Ready"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=NEWEST)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
@@ -278,6 +286,7 @@ def test_retirement_waits_for_transaction_that_alters_role(env):
     assert published.name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 def test_uncopyable_setting_does_not_stop_others(env):
     account = Account(env)
     account.rotate_twice()

@@ -51,6 +51,7 @@ def test_return_waits_for_interval_without_usable_password(env, change, cause):
         assert try_sql(session, "SELECT 1") == SUCCEEDED
 
 
+@pytest.mark.exhaustive
 def test_revoked_password_is_not_republished(env):
     account = Account(env)
     leaked = account.credentials()
@@ -65,7 +66,8 @@ def test_revoked_password_is_not_republished(env):
     assert account.condition().message.endswith("because its previous password was revoked")
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     account = Account(env)
@@ -133,7 +135,8 @@ def test_slot_used_in_another_database_stays_disabled(env):
     assert account.condition().message is None
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     account = Account(env)

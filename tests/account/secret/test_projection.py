@@ -303,6 +303,7 @@ def test_secret_holds_maximum_size_ca_bundle(
     assert env.secret()["ca.crt"] == bundle
 
 
+@pytest.mark.exhaustive
 def test_endpoint_change_updates_secret(env: TenantEnvironment, authority: Authority) -> None:
     env.create_ready_tenant()
     password = env.secret()["password"]

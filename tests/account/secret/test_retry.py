@@ -9,6 +9,8 @@ from hooks.shared import manifests
 from hooks_demo.external_secrets.controller import KvStore
 from tests.support.accounts.rotation import Account
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def account(env):

@@ -116,7 +116,7 @@ def test_deleted_external_secret_is_not_restored_with_an_unusable_version(env):
     assert env.resources().isdisjoint({"ExternalSecret", "Secret"})
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("obstacle", ["Instance", "spec", "role"])
 def test_new_password_is_held_back_until_it_can_be_set(env, endpoint, obstacle):
     env.create_ready_tenant()
@@ -166,7 +166,7 @@ UNRELATED = {
 }
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("problem", UNRELATED)
 def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, problem):
     env.create_ready_tenant(extensions=["citext"])

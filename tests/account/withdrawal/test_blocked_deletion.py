@@ -9,6 +9,8 @@ from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import VaultOutage, assert_locked_out, retain, run_advice
 from tests.support.builders import merged
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def login(env, leaver):

@@ -85,6 +85,7 @@ def test_one_sync_closes_the_login_and_spares_its_siblings(env, leaver, rotation
     assert listed_as_closed(env) == ["team-a/reader"]
 
 
+@pytest.mark.exhaustive
 def test_login_is_closed_without_its_tenant_and_without_the_vault(env, leaver):
     leaver.keep(env.credentials_of("reader"), env.name)
     env.remove(TENANTS, env.tenant())
@@ -128,6 +129,7 @@ def test_login_that_a_physical_restore_revives_is_closed(openbao, authority, tmp
         assert try_sql(sibling, "COMMIT") == SUCCEEDED
 
 
+@pytest.mark.exhaustive
 def test_own_open_transaction_cannot_keep_a_login_open(env, leaver):
     session = leaver.keep(env.credentials_of("reader"), env.name)
     session.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'own'")
@@ -137,6 +139,7 @@ def test_own_open_transaction_cannot_keep_a_login_open(env, leaver):
     assert_locked_out(leaver)
 
 
+@pytest.mark.exhaustive
 def test_failed_closing_is_a_warning_holds_back_no_other_and_is_retried(env):
     env.create_ready_login("worker")
     env.as_superuser(f"ALTER ROLE {env.name}_reader SUPERUSER")
@@ -156,6 +159,7 @@ def test_failed_closing_is_a_warning_holds_back_no_other_and_is_retried(env):
     assert instance_condition(env, "Warning") == {}
 
 
+@pytest.mark.exhaustive
 def test_login_of_an_earlier_release_is_recorded_by_its_next_sync(env):
     env.create_ready_login("worker")
     env.query_column(
@@ -170,6 +174,7 @@ def test_login_of_an_earlier_release_is_recorded_by_its_next_sync(env):
     assert open_roles(env, "worker") == ["worker"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_adoption_reopens_the_role_with_its_password_and_revokes(env):
     before = env.credentials_of("reader")
@@ -197,6 +202,7 @@ def test_adoption_reopens_the_role_with_its_password_and_revokes(env):
     assert listed_as_closed(env) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_right", [True, False])
 def test_secrets_password_of_a_closed_role_is_kept_only_if_it_is_right(env, is_right):
     before = env.credentials_of("reader")
@@ -214,6 +220,7 @@ def test_secrets_password_of_a_closed_role_is_kept_only_if_it_is_right(env, is_r
     assert can_log_in(env, before, env.name) == is_right
 
 
+@pytest.mark.exhaustive
 def test_lock_from_before_the_closing_stays(env):
     account = Account(env, "reader")
     account.start()
@@ -225,6 +232,7 @@ def test_lock_from_before_the_closing_stays(env):
     assert open_roles(env) == ["reader_a"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_closing_a_retained_database_outlasts_the_adoption_of_a_closed_login(env):
     password = env.credentials_of("reader")
@@ -243,6 +251,7 @@ def test_closing_a_retained_database_outlasts_the_adoption_of_a_closed_login(env
     assert not can_log_in(env, password, env.name)
 
 
+@pytest.mark.exhaustive
 def test_move_to_another_namespace_outlasts_the_adoption_of_a_closed_login(env):
     close(env)
     retain_in_another_namespace(env)
@@ -253,6 +262,7 @@ def test_move_to_another_namespace_outlasts_the_adoption_of_a_closed_login(env):
     assert env.query_column(query, env.name) == [[]]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_closed_login_is_listed_after_its_database_until_it_is_removed(env):
     close(env)

@@ -13,6 +13,8 @@ from tests.support.accounts.environment import set_policy, try_sql
 from tests.support.accounts.privileges import close_public_schema
 from tests.support.postgres.sqlstates import SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def env(env):
@@ -42,7 +44,6 @@ def roles_where(env, condition):
     return set(env.query_column(query, env.name))
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release")
 @pytest.mark.parametrize(("locked_count", "count"), [(4, 12), (40, 60)])
 def test_one_sync_closes_and_limits_all_roles_that_are_not_locked(env, locked_count, count):
@@ -74,7 +75,6 @@ def test_one_sync_closes_and_limits_all_roles_that_are_not_locked(env, locked_co
     assert instance_condition(env, "Warning") == {}
 
 
-@pytest.mark.exhaustive
 def test_locked_roles_of_live_logins_keep_no_later_tenant_from_its_limit(env):
     last = f"z{env.name}"
     env.make_tenant(last)

@@ -21,6 +21,8 @@ from tests.support.docs.access import Leaver
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.replication import REPLICATION_HBA, Copy
 
+pytestmark = pytest.mark.exhaustive
+
 RETIRES = "end the previous one's passwords and sessions"
 KINDS = pytest.mark.parametrize("login", ["reader", ""], ids=["login", "Tenant"])
 
@@ -112,7 +114,6 @@ def path_of(env, account):
     return f"{env.path}/{account.name}" if account.kind == LOGINS else env.path
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [0, 1, 2])
 @KINDS
 def test_adoption_ends_every_password_of_the_predecessor(env, stack, login, rotations):
@@ -139,7 +140,6 @@ def test_adoption_ends_every_password_of_the_predecessor(env, stack, login, rota
     assert namesake.condition().reason == "OnSchedule"
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [0, 1])
 @KINDS
 def test_adoption_admits_no_client_of_a_predecessor_without_rotation(env, stack, login, rotations):
@@ -163,7 +163,6 @@ def test_adoption_admits_no_client_of_a_predecessor_without_rotation(env, stack,
     assert rotations or namesake.credentials() == current
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release")
 @KINDS
 def test_repeated_adoption_completes_an_interrupted_retirement(env, stack, login):
@@ -187,7 +186,6 @@ def test_repeated_adoption_completes_an_interrupted_retirement(env, stack, login
     assert namesake.works(current)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("predecessor", [static, rotated])
 @KINDS
 def test_new_password_for_a_namesake_ends_those_of_the_predecessor(env, stack, login, predecessor):
@@ -207,7 +205,6 @@ def test_new_password_for_a_namesake_ends_those_of_the_predecessor(env, stack, l
     assert account.works(account.credentials())
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release", keep="login")
 @pytest.mark.parametrize("predecessor", [static, rotated])
 @KINDS
@@ -230,7 +227,6 @@ def test_new_password_for_a_lost_one_ends_the_sessions_as_planned(env, stack, lo
     assert account.works(account.credentials())
 
 
-@pytest.mark.exhaustive
 def test_new_password_for_a_moved_database_ends_the_sessions_as_planned(env, stack):
     _, passwords = static(env, "")
     leaver = connect(env, stack, passwords)
@@ -242,7 +238,6 @@ def test_new_password_for_a_moved_database_ends_the_sessions_as_planned(env, sta
     assert_locked_out(leaver)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release", keep="login")
 @pytest.mark.parametrize("is_interrupted", [True, False], ids=["interrupted", "ordinary"])
 @KINDS
@@ -262,7 +257,6 @@ def test_adoption_that_keeps_the_credential_needs_no_connection(env, stack, logi
     assert application.sessions() == [account.role]
 
 
-@pytest.mark.exhaustive
 @KINDS
 def test_adoption_ends_no_session_after_a_password_was_changed_by_hand(env, stack, login):
     account, passwords = static(env, login)
@@ -277,7 +271,6 @@ def test_adoption_ends_no_session_after_a_password_was_changed_by_hand(env, stac
     assert application.sessions() == [account.role]
 
 
-@pytest.mark.exhaustive
 @pytest.mark.variants("release")
 @KINDS
 def test_undone_adoption_ends_no_session_if_rotation_began_after_it(env, stack, login):
@@ -298,7 +291,6 @@ def test_undone_adoption_ends_no_session_if_rotation_began_after_it(env, stack, 
     assert application.sessions() == [account.role]
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("case", ["interrupted refill", "ordinary", "undone", "undone refill"])
 @KINDS
 def test_adoption_that_continues_the_credential_fails_no_login(env, stack, login, case):

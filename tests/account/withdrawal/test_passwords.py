@@ -91,6 +91,7 @@ def test_recreated_login_does_not_get_a_revoked_password_from_a_restored_vault(
     assert_locked_out(leaver)
 
 
+@pytest.mark.exhaustive
 def test_lost_does_not_give_a_tenant_the_password_of_an_unregistered_predecessor(env):
     uid = manifests.uid(env.tenant())
     old = env.owner_credentials()
@@ -134,6 +135,7 @@ def rotate_to_a_slot(env, _leaked):
     Account(env).start()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "withdraw", [revoke_and_roll_back, request_revocation, record_a_later_version, rotate_to_a_slot]
 )
@@ -149,6 +151,7 @@ def test_lost_replaces_a_withdrawn_password(env, withdraw):
     assert not can_log_in(env, leaked, env.name)
 
 
+@pytest.mark.exhaustive
 def test_lost_keeps_the_current_password_and_the_record_of_the_revoked_ones(env, leaver):
     account = Account(env)
     leaked = account.credentials()
@@ -175,6 +178,7 @@ def with_rollback(env, account):
     roll_back(env, leaked)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("prepare", [with_published_password, with_rollback])
 def test_failed_revocation_does_not_set_the_leaked_password_again(env, prepare):
     account = Account(env)
@@ -198,6 +202,7 @@ def test_pending_revocation_sets_no_password_that_was_stored_by_hand(env):
     assert not account.works(Credentials(env.name, "chosen"))
 
 
+@pytest.mark.exhaustive
 def test_new_role_never_logs_in_with_a_password_from_before_rotate_now(env):
     env.make_login()
     injector = FaultInjector(before=lambda name: setattr(injector, "fault", FAULTS.get(name)))
@@ -211,6 +216,7 @@ def test_new_role_never_logs_in_with_a_password_from_before_rotate_now(env):
     assert env.status_of("reader").reason == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_role_that_is_recreated_during_a_revocation_never_has_the_leaked_password(env):
     env.create_ready_login()
     account = Account(env, "reader")
@@ -230,6 +236,7 @@ def test_role_that_is_recreated_during_a_revocation_never_has_the_leaked_passwor
     assert account.handled_token() == "leak"
 
 
+@pytest.mark.exhaustive
 def test_roles_that_were_disabled_during_an_outage_return_with_only_the_new_password(env, leaver):
     account = Account(env)
     for each in (account.start(), account.next_interval()):

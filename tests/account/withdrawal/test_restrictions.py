@@ -9,6 +9,8 @@ from tests.support.accounts.adoption import adopt
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import run_advice
 
+pytestmark = pytest.mark.exhaustive
+
 YEAR = "extract(year FROM nullif(rolvaliduntil, 'infinity'))::int"
 
 

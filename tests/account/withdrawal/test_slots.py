@@ -17,6 +17,8 @@ from tests.support.docs.access import run_sql
 from tests.support.docs.advice import commands_in
 from tests.support.postgres.sqlstates import SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def login(env):
@@ -24,7 +26,6 @@ def login(env):
     return Account(env, "reader")
 
 
-@pytest.mark.exhaustive
 def test_move_after_a_dump_locks_out_the_slots_of_the_previous_logins(env, login, restore, leaver):
     slot = login.start()
     retain_in_another_namespace(env)
@@ -178,7 +179,6 @@ def test_lost_closes_every_role_before_it_drops_one(env, leaver):
     assert_locked_out(leaver)
 
 
-@pytest.mark.exhaustive
 def test_lost_with_restored_locks_out_an_unverified_slot(env, leaver):
     slot = Account(env).start()
     leaver.keep(slot, "postgres")

@@ -8,6 +8,8 @@ from tests.support.accounts.rotation import Account
 from tests.support.accounts.withdrawal import assert_locked_out, sealed, sync_with_slow_vault
 from tests.support.faults import FaultInjector, Killed
 
+pytestmark = pytest.mark.exhaustive
+
 SECONDS = 4
 SECONDS_ONCE_STORED = 3
 """An interrupted attempt's version is reused, which takes two requests to confirm."""
@@ -46,7 +48,6 @@ def revoke_before(account):
     store_password(account)
 
 
-@pytest.mark.variants("exhaustive", keep="request-static-Tenant|lock_out-rotating-login")
 @pytest.mark.parametrize("kind", ["Tenant", "login"])
 @pytest.mark.parametrize("is_rotating", [False, True], ids=["static", "rotating"])
 @pytest.mark.parametrize("begin", [request, lock_out, store_password, change_password])
@@ -67,7 +68,6 @@ def test_revocation_completes(env, leaver, kind, is_rotating, begin):
     assert_locked_out(leaver)
 
 
-@pytest.mark.exhaustive
 def test_revocation_searches_no_history(env):
     account = Account(env)
     revoke_before(account)
@@ -79,7 +79,6 @@ def test_revocation_searches_no_history(env):
     assert account.works(account.credentials())
 
 
-@pytest.mark.exhaustive
 def test_revocation_recreates_a_missing_slot(env):
     account = Account(env)
     slot = account.start()

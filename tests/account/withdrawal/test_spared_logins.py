@@ -31,6 +31,8 @@ from tests.support.docs.access import can_log_in
 from tests.support.docs.manual import Manual
 from tests.support.postgres.sqlstates import SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def env(env):
@@ -191,7 +193,6 @@ def test_adoption_during_the_closing_loses_no_later_session(env, monkeypatch):
     assert outcomes == [SUCCEEDED]
 
 
-@pytest.mark.exhaustive
 def test_login_that_0_11_2_has_adopted_is_spared(env, tmp_path):
     history.export(history.V0_11_2, tmp_path, "hooks", "crds")
     delete_without_finalizer(env)

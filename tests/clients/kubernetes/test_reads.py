@@ -142,6 +142,7 @@ def test_list_follows_pagination(kubernetes: Kubernetes, many: list[str]) -> Non
     assert names(kubernetes.list(SECRETS)) == many
 
 
+@pytest.mark.exhaustive
 def test_list_of_large_objects_is_complete(kubernetes: Kubernetes, cluster: MemoryCluster) -> None:
     """A page of 500 such objects would exceed the controller's memory limit."""
     for number in range(60):

@@ -146,6 +146,7 @@ def test_approle_files_are_reread_at_each_login(
     assert reading(openbao, path) is None
 
 
+@pytest.mark.exhaustive
 def test_expired_secret_id_avoids_lockout_and_replacement_works(
     server: OpenBaoServer, approle: AppRole, tmp_path: Path, path: str
 ) -> None:

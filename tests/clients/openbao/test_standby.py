@@ -18,6 +18,8 @@ from tests.support.accounts.login_facts import OWN
 from tests.support.openbao import BASE, RULES, ReplicationRelay
 from tests.support.server.process import until
 
+pytestmark = pytest.mark.exhaustive
+
 OWNER = {"tenant-uid": "4f1c"}
 KNOWN = f"{BASE}/shop/known"
 UNUSED = f"{BASE}/shop/unused"
@@ -74,7 +76,6 @@ def _up_to_date(cluster: Cluster) -> bool:
         return False
 
 
-@pytest.mark.exhaustive
 def test_confirmed_read_rejects_stale_version(cluster: Cluster) -> None:
     assert cluster.standby.read(KNOWN, confirmed=True) == StoredCredential(1, OWNER, FIRST)
     cluster.active.store(KNOWN, SECOND, after=1)
@@ -84,7 +85,6 @@ def test_confirmed_read_rejects_stale_version(cluster: Cluster) -> None:
     assert raised.value == LATE
 
 
-@pytest.mark.exhaustive
 def test_confirmed_read_rejects_version_from_before_recreation(cluster: Cluster) -> None:
     cluster.active.destroy(REWRITTEN)
     cluster.active.reserve(REWRITTEN, OWNER)
@@ -109,7 +109,6 @@ def test_reservation_through_standby_is_checked_by_active_node(cluster: Cluster,
     assert cluster.active.read(path) == StoredCredential(0, OWNER, credentials=None)
 
 
-@pytest.mark.exhaustive
 def test_write_through_standby_is_visible_immediately(cluster: Cluster) -> None:
     another = {"tenant-uid": "another"}
     cluster.standby.reassign(KNOWN, another, was=OWNER["tenant-uid"])

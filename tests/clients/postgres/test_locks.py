@@ -79,6 +79,7 @@ def test_only_the_accounts_own_sessions_count_as_blockers(env, admin, row, conne
     assert blockers == {direct.info.backend_pid, indirect.info.backend_pid}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(admin="createrole")
 def test_wait_has_its_own_timeouts_and_restores_those_of_the_session(env, admin, row, connect):
     session = admin._connection  # noqa: SLF001  nothing public shows its settings

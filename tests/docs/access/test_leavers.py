@@ -25,7 +25,7 @@ from tests.support.docs.procedure import follow_steps, steps
 from tests.support.postgres.replication import Copy
 from tests.support.postgres.sqlstates import SUCCEEDED
 
-pytestmark = pytest.mark.matrix
+pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
 LOCKS = {"expired": "VALID UNTIL '2000-01-01'", "disabled": "NOLOGIN"}
 
@@ -122,7 +122,6 @@ def test_team_leaver_keeps_no_password_and_no_session(env, manual, leaver):
     assert can_log_in(env, secret_of_tenant(env, retained.name), retained.name)
 
 
-@pytest.mark.exhaustive
 def test_team_leaver_loses_a_database_that_was_lost_with_its_cluster(env, manual, leaver):
     lost = f"{env.name}lost"
     env.make_tenant(lost)
@@ -144,7 +143,6 @@ def test_team_leaver_loses_a_database_that_was_lost_with_its_cluster(env, manual
     assert read_as_applications(env) == [[(1,)], [(1,)]]
 
 
-@pytest.mark.exhaustive
 def test_revocation_does_not_reopen_the_login_of_a_closed_database(env, manual, leaver):
     reader = Account(env, "reader")
     leaver.keep(reader.credentials(), env.name)
@@ -159,7 +157,6 @@ def test_revocation_does_not_reopen_the_login_of_a_closed_database(env, manual, 
     assert not reader.attribute("rolcanlogin")
 
 
-@pytest.mark.exhaustive
 def test_administrator_keeps_no_password_that_they_have_read_or_set(env, manual, leaver):
     admin = env.postgres.admin
     reader = Account(env, "reader")
@@ -181,7 +178,6 @@ def test_administrator_keeps_no_password_that_they_have_read_or_set(env, manual,
     assert read_as_applications(env) == [[(1,)], [(1,)]]
 
 
-@pytest.mark.exhaustive
 def test_list_for_a_team_has_only_earlier_sessions_in_its_databases(env, leaver):
     credentials = Account(env).credentials()
     earlier = leaver.keep(credentials, env.name)
@@ -194,7 +190,6 @@ def test_list_for_a_team_has_only_earlier_sessions_in_its_databases(env, leaver)
     assert listed == {earlier.info.backend_pid: env.name}
 
 
-@pytest.mark.exhaustive
 def test_list_for_the_server_has_no_background_process(env, leaver):
     leaver.keep(create_role(env, "other_team"), "postgres")
 
@@ -205,7 +200,6 @@ def test_list_for_the_server_has_no_background_process(env, leaver):
     assert listed.keys().isdisjoint(env.query_column(background))
 
 
-@pytest.mark.exhaustive
 def test_session_whose_start_is_hidden_is_listed(env, leaver):
     keep_sessions_of_locked_roles(env, leaver, env.name)
 
@@ -214,7 +208,6 @@ def test_session_whose_start_is_hidden_is_listed(env, leaver):
     assert set(listed.values()) >= set(LOCKS)
 
 
-@pytest.mark.exhaustive
 def test_earlier_session_on_a_replica_ends(env, manual, tmp_path):
     with Copy(env.postgres, tmp_path / "standby.log") as standby:
         parameters = standby.parameters(Account(env).credentials(), database=env.name)
@@ -228,7 +221,6 @@ def test_earlier_session_on_a_replica_ends(env, manual, tmp_path):
             assert try_sql(session, "TABLE invoices") != SUCCEEDED
 
 
-@pytest.mark.exhaustive
 def test_audit_finds_a_role_setting_that_outlives_the_revocation(env):
     reader = Account(env, "reader")
     reader.sql("ALTER ROLE CURRENT_USER SET search_path = planted")

@@ -12,7 +12,7 @@ from tests.support.postgres.paused_client import PausedClient
 from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.server.process import until
 
-pytestmark = pytest.mark.matrix
+pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
 TIMEOUT = 3
 PLANTED = "set-in-the-late-session"
@@ -40,7 +40,6 @@ def end_late_sessions(env, revoked_at):
     return [role for role, *_ in ended]
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("is_rotating", [False, True], ids=["original role", "slot"])
 def test_client_that_paused_at_the_password_request_is_locked_out(env, manual, leaver, is_rotating):
     account = Account(env)
@@ -64,7 +63,6 @@ def test_client_that_paused_at_the_password_request_is_locked_out(env, manual, l
     assert account.works(account.credentials())
 
 
-@pytest.mark.exhaustive
 def test_password_of_a_late_session_that_has_left_causes_the_event(env, manual):
     account = Account(env)
     client = PausedClient(env, account.credentials())
@@ -78,7 +76,6 @@ def test_password_of_a_late_session_that_has_left_causes_the_event(env, manual):
     assert [each.reason for each in env.events.take()] == ["PasswordChanged"]
 
 
-@pytest.mark.exhaustive
 def test_slot_is_locked_out_by_nologin_and_not_by_a_revoke(env):
     account = Account(env)
     previous = account.start()

@@ -88,6 +88,7 @@ def test_this_module_runs_every_statement_that_compares_a_recorded_oid():
     }
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_statements_report_the_retained_roles_and_spare_the_other_team(env, retained, leaver):
     applications = [Account(env).credentials(), env.credentials_of("reader")]

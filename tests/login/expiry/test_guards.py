@@ -30,6 +30,8 @@ from tests.support.accounts.withdrawal import (
 from tests.support.faults import FaultInjector
 from tests.support.postgres.sqlstates import SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 OWN_PASSWORD = "SET password_encryption = 'scram-sha-256'; ALTER ROLE CURRENT_USER PASSWORD 'mine'"
 
 
@@ -59,7 +61,6 @@ def test_open_roles_of_a_rotation_expire_and_reopen_and_the_retired_one_stays_re
     assert account.condition("Warning").reason is None
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("time", [LATER, None], ids=["moved", "removed"])
 def test_retired_original_role_returns_with_the_current_time(env, account, time):
     account.rotate_twice()
@@ -73,7 +74,6 @@ def test_retired_original_role_returns_with_the_current_time(env, account, time)
     assert valid_until(account) == (time and marked(time))
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("outage", [sealed, hanging])
 def test_sessions_end_while_the_vault_is_down(env, account, holder, outage):
     holder.keep(account.credentials(), env.name)
@@ -87,7 +87,6 @@ def test_sessions_end_while_the_vault_is_down(env, account, holder, outage):
     assert len(response.children) == 1
 
 
-@pytest.mark.exhaustive
 def test_sessions_end_although_each_request_to_the_vault_takes_seconds(env, account, holder):
     holder.keep(account.credentials(), env.name)
     pass_time(account)
@@ -97,7 +96,6 @@ def test_sessions_end_although_each_request_to_the_vault_takes_seconds(env, acco
     assert_locked_out(holder)
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("begin", ["BEGIN", "SELECT"], ids=["open transaction", "committed"])
 def test_password_that_the_holder_has_set_expires_too(env, account, holder, begin):
     stored = account.credentials()
@@ -114,7 +112,6 @@ def test_password_that_the_holder_has_set_expires_too(env, account, holder, begi
     assert not account.works(own)
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [0, 1, 2])
 def test_revocation_does_not_reopen_an_expired_login(env, account, holder, rotations):
     for rotate in (account.start, account.next_interval)[:rotations]:
@@ -134,7 +131,6 @@ def test_revocation_does_not_reopen_an_expired_login(env, account, holder, rotat
     assert_locked_out(holder)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("time", [PAST, FUTURE], ids=["after the time", "with an extension"])
 def test_revocation_with_a_sealed_vault_leaves_no_old_password(env, account, holder, time):
     holder.keep(account.credentials(), env.name)
@@ -171,7 +167,6 @@ def test_extension_waits_for_a_revocation_that_fails(env, account, holder):
     assert_locked_out(holder)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("lock", ["NOLOGIN", "VALID UNTIL '2001-01-01'"])
 def test_administrators_lock_outlasts_an_extension_and_a_removal(env, account, lock):
     credentials = account.credentials()
@@ -184,7 +179,6 @@ def test_administrators_lock_outlasts_an_extension_and_a_removal(env, account, l
         assert account.condition("Ready").reason == "ProvisioningFailed"
 
 
-@pytest.mark.exhaustive
 def test_advice_for_an_administrators_earlier_time_restores_that_of_the_annotation(env, account):
     env.as_superuser(f"ALTER ROLE {account.role} VALID UNTIL '2001-01-01'")
     credentials = account.reconcile()
@@ -195,7 +189,6 @@ def test_advice_for_an_administrators_earlier_time_restores_that_of_the_annotati
     assert valid_until(account) == marked(FUTURE)
 
 
-@pytest.mark.exhaustive
 def test_administrators_infinity_lasts_until_the_next_sync(env, account, holder):
     credentials = account.annotate(expires_at=PAST)
     env.as_superuser(f"ALTER ROLE {account.role} VALID UNTIL 'infinity'")
@@ -206,7 +199,6 @@ def test_administrators_infinity_lasts_until_the_next_sync(env, account, holder)
     assert_locked_out(holder)
 
 
-@pytest.mark.exhaustive
 def test_slot_with_another_oid_is_reported_instead_of_the_expiry(env, account, holder):
     slot = account.start()
     holder.keep(slot, env.name)

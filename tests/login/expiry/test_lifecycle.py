@@ -101,6 +101,7 @@ def test_role_has_the_time_before_it_can_log_in(env):
     assert state == [(False, datetime.fromisoformat(marked(FUTURE)))]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_pending_time_is_shown_and_changes_without_disturbing_a_session(env, account, holder):
     holder.keep(account.credentials(), env.name)
@@ -118,7 +119,7 @@ def test_pending_time_is_shown_and_changes_without_disturbing_a_session(env, acc
     assert holder.sessions() == [account.role]
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("time", [LATER, None], ids=["later time", "removed"])
 def test_edit_reopens_the_login_with_the_same_password(account, time):
     credentials = account.credentials()
@@ -133,6 +134,7 @@ def test_edit_reopens_the_login_with_the_same_password(account, time):
     assert conditions(account) == {"Ready": "True", "PrivilegesMatch": "True"}
 
 
+@pytest.mark.exhaustive
 def test_login_that_is_created_after_its_time_gets_nothing_until_it_has_a_later_one(env):
     account = create_expiring_login(env, PAST)
     assert account.condition("Ready").reason == "Expired"
@@ -230,6 +232,7 @@ def test_privileges_of_an_expired_login_are_narrowed_and_granted_when_it_reopens
     assert env.query_column(readable, account.role, database=env.name) == ["audit", "invoices"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_idle_sync_writes_nothing_before_the_time_and_after_it(env):
     env.create_ready_login()
@@ -247,6 +250,7 @@ def test_idle_sync_writes_nothing_before_the_time_and_after_it(env):
         assert second == first
 
 
+@pytest.mark.exhaustive
 def test_login_without_the_annotation_makes_no_further_query(env, monkeypatch):
     def statements_of_an_idle_sync():
         statements.clear()
@@ -268,6 +272,7 @@ def test_login_without_the_annotation_makes_no_further_query(env, monkeypatch):
     assert statements_of_an_idle_sync() == without
 
 
+@pytest.mark.exhaustive
 def test_why_shows_a_pending_time_and_then_the_expiry(env, account):
     def explain():
         manifest = account.manifest()

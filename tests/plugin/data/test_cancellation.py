@@ -68,6 +68,7 @@ def test_ctrl_c_cancels_and_saves_the_files(team, psql):
     assert exported(ended.stderr) == {"old.csv": "1\n"}
 
 
+@pytest.mark.exhaustive
 def test_server_cancels_if_no_further_connection_is_possible(team, psql):
     team.pods.wrap("psql", 'case $* in *since=*) exit 2; esac; real "$@"')
     with interrupted(team, signal.SIGTERM):
@@ -77,6 +78,7 @@ def test_server_cancels_if_no_further_connection_is_possible(team, psql):
     assert team.rows("TABLE t") == [(1,)]
 
 
+@pytest.mark.exhaustive
 def test_statement_that_goes_on_under_another_name_is_reported(team, psql, monkeypatch):
     monkeypatch.setattr(jobs, "CANCEL", jobs.CANCEL.replace("5s", "200ms"))
     team.pods.wrap("psql", WITHOUT_CHECKS)
@@ -86,6 +88,7 @@ def test_statement_that_goes_on_under_another_name_is_reported(team, psql, monke
     assert UNCONFIRMED in ended.stderr
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("psql")
 def test_dump_is_cancelled_and_other_sessions_stay(team, env):
     team.pods.wrap("pg_dump", WITHOUT_CHECKS)
@@ -154,6 +157,7 @@ def test_interactive_psql_outlasts_ctrl_c_and_exports(team, terminal, capfd):
     assert exported(capfd.readouterr().err) == {"old.csv": "1\n"}
 
 
+@pytest.mark.exhaustive
 def test_commands_get_no_terminal_on_which_ctrl_c_would_start_the_next(terminal):
     master, run = terminal
     os.write(master, b"\\! tty\n\x04")

@@ -41,6 +41,7 @@ def dumped_tables(archive):
     return re.findall(r"TABLE DATA public (\w+)", listed)
 
 
+@pytest.mark.exhaustive
 def test_dump_keeps_the_archive_and_fails_until_the_omission_is_accepted(team):
     team.env.as_owner(member("jobs", "of_team"), member("jobs", "unused", rows=0))
     team.env.as_owner("INSERT INTO registered VALUES (1)")
@@ -63,6 +64,7 @@ def test_dump_keeps_the_archive_and_fails_until_the_omission_is_accepted(team):
     assert accepted.returncode == 0
 
 
+@pytest.mark.exhaustive
 def test_failed_check_keeps_the_archive_and_is_no_success(team):
     team.pods.wrap("psql", 'case $* in *extconfig*) exit 2; esac; real "$@"')
 

@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.exhaustive
+
 RUNTIMES = {
     "containerd 1": ('setsid "$@" 1<>unread 2>&1 &', ""),  # a writer blocks for ever
     "containerd 2": ('setsid "$@" >/dev/null 2>&1 &', "kill -9 $!"),
@@ -47,7 +49,6 @@ def psql(team):
 
 
 @each_runtime
-@pytest.mark.variants("exhaustive")
 @pytest.mark.usefixtures("psql")
 def test_dump_outlasts_a_minute(team, cut, runtime):
     cut(runtime, "pg_dump", "custom")
@@ -58,7 +59,6 @@ def test_dump_outlasts_a_minute(team, cut, runtime):
 
 
 @each_runtime
-@pytest.mark.exhaustive
 def test_restore_outlasts_a_minute(team, cut, runtime):
     team.prepare("CREATE TABLE t AS SELECT 1")
     cut(runtime, "psql", "-o /dev/null")
@@ -78,7 +78,6 @@ def test_longer_outage_ends_a_dump_and_leaves_no_file(team, cut):
 
 
 @each_runtime
-@pytest.mark.variants("exhaustive")
 def test_psql_without_output_outlasts_a_cut(team, psql, cut, runtime):
     cut(runtime, "psql", "INSERT")
     ended = psql("-q -c 'DROP TABLE IF EXISTS absent' -c 'INSERT INTO t VALUES (2)'")
@@ -88,7 +87,6 @@ def test_psql_without_output_outlasts_a_cut(team, psql, cut, runtime):
 
 
 @each_runtime
-@pytest.mark.variants("exhaustive")
 def test_psql_stops_when_its_output_is_lost(team, psql, cut, runtime):
     cut(runtime, "psql", "COPY")
     ended = psql("-c 'COPY (SELECT generate_series(1, 1e12)) TO STDOUT' -c 'DELETE FROM t'")

@@ -32,6 +32,7 @@ def test_psql_reads_a_pipe_and_returns_its_exit_code(team, psql):
     assert ended.returncode == 3
 
 
+@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_psql_connects_as_a_login(team):
     team.create(team.source)
@@ -69,6 +70,7 @@ def test_network_that_starts_late_is_awaited(team, psql, tmp_path):
     assert ended.stderr == ""
 
 
+@pytest.mark.exhaustive
 def test_unreachable_server_names_the_likely_causes(team, psql, tmp_path):
     team.pods.transport = f'PGHOST={tmp_path} "$@"'
     team.kubectl.between_polls = lambda: None
@@ -95,6 +97,7 @@ def test_exports_are_saved_after_an_error(psql):
     assert ended.returncode == 3
 
 
+@pytest.mark.exhaustive
 def test_guide_exports_and_imports_rows(team, psql):
     team.env.as_owner("ALTER TABLE t RENAME TO invoices")
     export, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
@@ -103,6 +106,7 @@ def test_guide_exports_and_imports_rows(team, psql):
     assert team.rows("SELECT count(*) FROM invoices") == [(6,)]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("psql")
 def test_rows_hidden_by_row_security_fail_the_dump(team):
     team.env.as_owner("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
@@ -128,6 +132,7 @@ def test_dump_fills_an_empty_file_and_never_replaces_an_archive(team):
     assert path.read_bytes() == archive
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("psql")
 def test_dump_keeps_a_file_that_was_written_meanwhile(team):
     path = Path("a.dump").absolute()

@@ -61,6 +61,7 @@ def test_copy_equals_its_source_apart_from_role_names(team, env):
         assert try_sql(session, "TABLE salaries") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_only_the_tenants_own_roles_get_privileges(team, env):
     team.create(team.source)
     outsider = f"{team.source}_other"
@@ -120,7 +121,7 @@ def test_archive_of_a_dba_is_restored_after_the_advised_steps(team, env):
         assert try_sql(session, "SELECT gen_random_bytes(1)") == DENIED
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @rows(
     "options",
     {

@@ -21,6 +21,7 @@ def team(team):
     return team
 
 
+@pytest.mark.exhaustive
 def test_database_with_any_object_is_refused(team, env):
     for create, drop in (
         ("CREATE TABLE mine ()", "DROP TABLE mine"),
@@ -40,6 +41,7 @@ def test_refusal_of_a_filled_database_is_documented(team, env):
     team.assert_documented("The target is not empty", refused)
 
 
+@pytest.mark.exhaustive
 def test_restore_that_another_has_overtaken_changes_nothing(team):
     team.pods.wrap(
         "psql", """case $* in */null) real -c 'CREATE TABLE first ()'; esac; real "$@" """
@@ -49,6 +51,7 @@ def test_restore_that_another_has_overtaken_changes_nothing(team):
     assert team.contents() == ["first"]
 
 
+@pytest.mark.exhaustive
 def test_restore_beside_a_running_one_changes_nothing(team, env):
     with env.session(env.owner_credentials()) as other:
         other.execute(f"{database.BEGIN} CREATE TABLE public.first ()".encode())
@@ -58,6 +61,7 @@ def test_restore_beside_a_running_one_changes_nothing(team, env):
     assert team.contents() == ["first"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("program", "when", "last_line"),
     [
@@ -78,6 +82,7 @@ def test_killed_program_leaves_the_database_empty(team, program, when, last_line
     assert team.contents() == []
 
 
+@pytest.mark.exhaustive
 def test_pg_restore_that_dies_before_it_writes_fails_the_restore(team, env):
     # A large object is filled in the last part, which would fail by itself.
     env.postgres.sql("SELECT lo_unlink(7)", database=team.source)
@@ -88,6 +93,7 @@ def test_pg_restore_that_dies_before_it_writes_fails_the_restore(team, env):
     assert team.contents() == []
 
 
+@pytest.mark.exhaustive
 def test_incomplete_archive_is_refused(team):
     team.pods.transport = 'head -c 5000 | "$@"'
     cut = team.restore()

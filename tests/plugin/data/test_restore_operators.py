@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.postgres.operators import SPILO_OBJECTS, start_spilo
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture(scope="module")
 def postgres(version, authority, tmp_path_factory):

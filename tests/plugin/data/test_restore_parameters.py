@@ -14,6 +14,7 @@ def function(clause):
     return f"CREATE FUNCTION f(name text) RETURNS text LANGUAGE sql SET {clause} AS '{body}'"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_function_keeps_the_parameter_of_an_extension_that_the_target_lists(team, env):
     team.create(team.source, extensions=["pg_trgm"])

@@ -7,6 +7,8 @@ import pytest
 from tests.support.docs.advice import follow, psql
 from tests.support.postgres.markers import plant_overloads
 
+pytestmark = pytest.mark.exhaustive
+
 POOLER = (
     "CREATE SCHEMA pooler",
     "CREATE FUNCTION pooler.auth(who text) RETURNS int SECURITY DEFINER LANGUAGE sql AS 'SELECT 1'",
@@ -77,7 +79,6 @@ def test_failed_statement_prints_the_option_for_its_object(team):
     assert team.contents() == ["t"]
 
 
-@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_superusers_steps_run_no_code_of_the_team_and_make_the_flag_unnecessary(team, env):
     team.bring(
@@ -107,14 +108,12 @@ def test_superusers_steps_run_no_code_of_the_team_and_make_the_flag_unnecessary(
     assert team.rows("SELECT id, current_setting('app.region') FROM srs") == [(1, "eu")]
 
 
-@pytest.mark.exhaustive
 def test_table_of_an_extension_without_added_rows_needs_no_flag(team):
     team.bring(*EXTENSION_TABLE)
     ended = team.restore()
     assert ended.returncode == 0, ended.stderr
 
 
-@pytest.mark.exhaustive
 @pytest.mark.matrix(since=17)  # conda-forge builds 15 and 16 without ICU
 def test_tenant_with_the_advised_annotations_has_the_sources_locale(team, env):
     options = "TEMPLATE template0 ENCODING UTF8 LOCALE 'C' LOCALE_PROVIDER icu ICU_LOCALE 'de-DE'"
@@ -130,7 +129,6 @@ def test_tenant_with_the_advised_annotations_has_the_sources_locale(team, env):
     assert ended.returncode == 0, ended.stderr
 
 
-@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_foreign_key_is_kept_unless_a_row_refers_to_the_excluded_partition(team):
     team.prepare(

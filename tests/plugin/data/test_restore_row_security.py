@@ -21,6 +21,7 @@ VIEW_OF_ANOTHER_ROLE = (
 )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_view_of_another_role_stops_the_restore_and_the_remedy_hides_the_rows(team, env):
     team.bring(*VIEW_OF_ANOTHER_ROLE, "CREATE MATERIALIZED VIEW cached AS TABLE api")
@@ -37,6 +38,7 @@ def test_view_of_another_role_stops_the_restore_and_the_remedy_hides_the_rows(te
     assert team.rows("TABLE cached") == [(True,)] * 3
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_owner_of_only_the_database_stops_the_restore_unless_it_becomes_a_login(team):
     team.bring(*NOTES, "CREATE POLICY visible ON notes TO {me} USING (published)")

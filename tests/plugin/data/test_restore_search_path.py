@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.exhaustive
+
 FOLD = """
     CREATE EXTENSION unaccent;
     CREATE FUNCTION fold(text) RETURNS text IMMUTABLE LANGUAGE plpgsql
@@ -40,7 +42,6 @@ def test_overload_does_not_capture_a_built_in_function(team):
     assert team.rows("TABLE v") == [("built-in",)]
 
 
-@pytest.mark.exhaustive
 @pytest.mark.matrix(since=17)
 def test_function_of_an_index_works_after_the_advised_change(team, env):
     team.prepare(
@@ -56,7 +57,6 @@ def test_function_of_an_index_works_after_the_advised_change(team, env):
     assert ended.returncode == 0, ended.stderr
 
 
-@pytest.mark.exhaustive
 def test_application_finds_its_schema_and_its_extension_after_the_advised_change(team, env):
     team.bring(
         "CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions",
@@ -70,7 +70,6 @@ def test_application_finds_its_schema_and_its_extension_after_the_advised_change
     assert team.rows("SELECT name FROM users WHERE name = 'ab'") == [("Ab",)]
 
 
-@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_own_dump_is_restored_with_the_tenants_path_and_no_unused_extension(team, env):
     function = "CREATE FUNCTION {}() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT {}'"
@@ -91,7 +90,6 @@ def test_own_dump_is_restored_with_the_tenants_path_and_no_unused_extension(team
     assert team.rows("TABLE tagged") == [(20,)]
 
 
-@pytest.mark.exhaustive
 def test_function_finds_an_extension_once_the_tenant_searches_its_schema(team, env):
     team.prepare(
         "CREATE SCHEMA tools; SET search_path = tools",
@@ -107,7 +105,6 @@ def test_function_finds_an_extension_once_the_tenant_searches_its_schema(team, e
     assert ended.returncode == 0, ended.stderr
 
 
-@pytest.mark.exhaustive
 def test_declared_path_is_kept_if_the_archive_records_none(team, env):
     team.prepare(
         "ALTER ROLE {me} SET search_path = shop, public; CREATE SCHEMA shop",
@@ -124,7 +121,6 @@ def test_declared_path_is_kept_if_the_archive_records_none(team, env):
     assert team.rows("TABLE items") == [("current",)]
 
 
-@pytest.mark.exhaustive
 def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team, env):
     procedure = "CREATE PROCEDURE log(text, text) LANGUAGE sql AS 'SELECT 1'"
     team.prepare(
@@ -143,7 +139,6 @@ def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team
     assert team.rows("TABLE joined") == [("X",)]
 
 
-@pytest.mark.exhaustive
 def test_overload_in_a_check_warns_that_the_exclusion_loses_the_rows(team):
     team.prepare(
         "CREATE FUNCTION log(text, text) RETURNS bool LANGUAGE sql AS 'SELECT true'",

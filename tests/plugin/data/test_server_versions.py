@@ -44,6 +44,7 @@ def test_psql_and_a_named_image_keep_their_pod(team):
     assert team.pods.images == [image.of_version(OLDEST), named]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(before=19)
 def test_archive_has_conforming_strings_whatever_the_database_sets(team):
     team.create(team.source)

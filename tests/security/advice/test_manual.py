@@ -503,8 +503,8 @@ def grant_to_pooler(db, grants):
     assert attribute(db, "has_table_privilege(oid, 'pg_shadow', 'SELECT')", "jobs")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("title", PROCEDURES)
 def test_procedure_gives_no_team_more_privileges(db, title):
     PROCEDURES[title](db, *own_blocks(title))

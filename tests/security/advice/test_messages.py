@@ -17,7 +17,7 @@ from tests.support.docs.pages import sql_blocks
 from tests.support.postgres.markers import MarkedDatabase
 from tests.support.tables import rows
 
-pytestmark = pytest.mark.matrix
+pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
 HALF = {"public.summary": 3, "public.report()": 3}
 EXPOSED = {"definer", *HALF}
@@ -42,7 +42,6 @@ def block_deletion(db, **spec):
     return name
 
 
-@pytest.mark.variants("exhaustive")
 @rows(
     ("statement", "gains"),
     {
@@ -81,7 +80,6 @@ def test_objects_of_a_deleted_tenant_go_to_a_new_role(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_role_whose_name_is_reused_gets_another_new_role(env, db):
     owners = set()
     for _ in range(2):
@@ -96,7 +94,6 @@ def test_role_whose_name_is_reused_gets_another_new_role(env, db):
     assert len(owners) == 2
 
 
-@pytest.mark.exhaustive
 def test_failed_transfer_drops_nothing_although_psql_continues(db):
     name = block_deletion(db)
     ((_, statements),) = advised(db.env.ready(name)["message"])
@@ -107,7 +104,6 @@ def test_failed_transfer_drops_nothing_although_psql_continues(db):
     assert db.rows() == HALF
 
 
-@pytest.mark.exhaustive
 @rows(
     ("attribute", "goes_to_owner"),
     {"team": ("NOCREATEROLE", True), "administrator": ("CREATEROLE", False)},
@@ -129,7 +125,6 @@ def test_objects_of_a_member_go_to_the_owner_unless_that_is_an_administrator(
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_kept_database_and_objects_in_two_databases_share_one_new_role(env, db):
     name, jobs = other_tenant(db)
     db.admit(jobs)
@@ -166,7 +161,6 @@ def test_objects_of_a_deleted_login_do_not_go_to_the_owner(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_view_of_a_deleted_login_keeps_its_restrictive_policy(env, db):
     env.create_ready_login(loginRole=db.names["jobs"])
     db.as_owner(
@@ -186,7 +180,6 @@ def test_view_of_a_deleted_login_keeps_its_restrictive_policy(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_privileges_of_a_deleted_login_are_revoked_as_their_grantor(env, db):
     env.create_ready_login()
     db.as_superuser(
@@ -203,7 +196,6 @@ def test_privileges_of_a_deleted_login_are_revoked_as_their_grantor(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_login_is_deleted_while_the_owner_cannot_log_in(env, db):
     env.create_ready_login()
     db.as_superuser("ALTER ROLE orders NOLOGIN")
@@ -218,7 +210,6 @@ def test_login_is_deleted_while_the_owner_cannot_log_in(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_objects_of_a_slot_go_to_its_original_role(env, db):
     account = Account(env)
     slot = account.start()
@@ -246,7 +237,6 @@ def test_open_schema_of_an_administrator_is_closed_without_a_transfer(env, db):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, db):
     env.create_ready_login()
     db.as_superuser(
@@ -263,7 +253,6 @@ def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, 
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_listed_schema_of_an_administrator_gets_the_safe_fix_and_the_risk_first(env, db):
     env.annotate(schemas="audit")
     env.settle()
@@ -279,7 +268,6 @@ def test_listed_schema_of_an_administrator_gets_the_safe_fix_and_the_risk_first(
     assert db.gains() == {"constraint"}  # the risk is real
 
 
-@pytest.mark.exhaustive
 def test_untrusted_extension_is_installed_in_public_after_a_warning(env, db):
     env.force_spec(extensions=["dblink"])
     env.settle()
@@ -295,7 +283,6 @@ def test_untrusted_extension_is_installed_in_public_after_a_warning(env, db):
     assert db.as_superuser(schema) == [("public",)]
 
 
-@pytest.mark.exhaustive
 def test_import_replaces_an_owner_without_taking_its_other_database(env):
     previous = create_role(env, f"App-{env.name}")
     env.as_superuser(
@@ -314,7 +301,6 @@ def test_import_replaces_an_owner_without_taking_its_other_database(env):
     assert db.gains() == set()
 
 
-@pytest.mark.exhaustive
 def test_import_warns_before_it_hands_over_an_administrators_database(env):
     create_unmanaged(env, extensions=["dblink"])
     env.as_superuser("ALTER DATABASE {me} OWNER TO postgres")
@@ -329,7 +315,6 @@ def test_import_warns_before_it_hands_over_an_administrators_database(env):
     assert code == 0, result
 
 
-@pytest.mark.exhaustive
 def test_new_admin_role_gets_the_registry_its_migration_and_the_roles(env, db):
     successor = create_role(env, f"{env.name}_admin")
     db.as_superuser(

@@ -261,6 +261,7 @@ def test_restored_step_reports_renamed_previous_database(ready: TenantEnvironmen
     )
 
 
+@pytest.mark.exhaustive
 def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironment) -> None:
     ready.as_owner("CREATE TABLE kept ()")
     ready.delete()
@@ -280,7 +281,7 @@ def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironm
     )
 
 
-@pytest.mark.variants("exhaustive")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("case", ["retained", "refill", "credential", "database-dropped"])
 def test_interrupted_adoption_can_be_rerun(ready: TenantEnvironment, case: str) -> None:
     _, cause = CASES[case]

@@ -104,6 +104,7 @@ def test_import_keeps_verifier_comment_and_access_of_other_roles(env):
     assert [has_access(env, each) for each in logins] == [True, True, False, False]
 
 
+@pytest.mark.exhaustive
 def test_keep_connect_selects_the_roles(env):
     create_unmanaged(env)
     kept = create_role(env, "kept")
@@ -156,6 +157,7 @@ def test_printed_sql_unblocks_import(env, statement, problem):
     use()
 
 
+@pytest.mark.exhaustive
 def test_one_run_reports_everything_and_both_applications_of_an_owner_keep_working(env):
     owner = create_unmanaged(env, granted=False)
     others = [f"{env.name}_{n}" for n in (1, 2)]
@@ -294,6 +296,7 @@ def test_locked_owner_is_advised_to_keep_its_password(env):
     assert env.owner_credentials() == owner
 
 
+@pytest.mark.exhaustive
 def test_import_checks_instance_policy_and_extensions(env):
     owner = create_unmanaged(env, extensions=["pageinspect"])
     env.as_superuser("ALTER ROLE {me} BYPASSRLS")
@@ -346,6 +349,7 @@ def test_restored_database_gets_import_preflight(env):
     assert not has_access(env, unrelated)
 
 
+@pytest.mark.exhaustive
 def test_adopted_retained_database_keeps_verifier(env):
     env.create_ready_tenant(deletionPolicy="Retain")
     stored = verifier(env)

@@ -51,6 +51,7 @@ def test_missing_tenant_in_a_namespace_named_pginstance_is_not_an_instance(env):
     assert env.name not in output
 
 
+@pytest.mark.exhaustive
 def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -75,6 +76,7 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     assert repeated.code == 0
 
 
+@pytest.mark.exhaustive
 def test_failing_objects_do_not_stop_the_others(env):
     name = env.name
     for suffix in ("a", "b", ""):
@@ -104,6 +106,7 @@ def test_failing_objects_do_not_stop_the_others(env):
     assert output.splitlines()[-1] == f"{COMMAND} pgtenant/{name}b -n team-a --apply lost"
 
 
+@pytest.mark.exhaustive
 def test_import_is_left_to_a_command_that_keeps_the_password(env):
     create_unmanaged(env)
     code, _, output = adopt(env, *APPLY)

@@ -3,6 +3,8 @@
 import json
 from typing import NamedTuple
 
+import pytest
+
 from hooks.shared import manifests
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from tests.support.accounts.adoption import run_cli
@@ -19,6 +21,7 @@ def adopt(env, *arguments):
     return Adoption(code, json.loads(output[output.index("{\n") :]))
 
 
+@pytest.mark.exhaustive
 def test_external_secret_is_named_only_once_its_object_needs_no_step(env):
     def summary(document):
         (tenant,) = document["tenants"]

@@ -59,6 +59,7 @@ def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     assert env.credentials_of("reader") == credentials
 
 
+@pytest.mark.exhaustive
 def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
     env.remove(LOGINS, env.get(LOGINS, "reader", NAMESPACE))
     env.make_login()
@@ -74,6 +75,7 @@ def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
     assert applied_steps == "retained,restored"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=OLDEST)
 def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     rebuild(env)
@@ -108,6 +110,7 @@ def test_interrupted_adoption_of_a_login_can_be_repeated(env):
         assert role_of(env) == before
 
 
+@pytest.mark.exhaustive
 def test_moved_tenant_does_not_take_over_logins(env):
     env.remove(LOGINS, env.get(LOGINS, "reader", NAMESPACE))
     env.delete()
@@ -125,6 +128,7 @@ def test_moved_tenant_does_not_take_over_logins(env):
     env.services().credentials.destroy(f"postgresql/{NAMESPACE}/{heir}")
 
 
+@pytest.mark.exhaustive
 def test_dry_run_of_a_move_warns_that_new_logins_can_read_more(env):
     env.delete_login()
     env.delete()
@@ -136,6 +140,7 @@ def test_dry_run_of_a_move_warns_that_new_logins_can_read_more(env):
     assert "without the old one's row security policies and revokes" in dry_run.output
 
 
+@pytest.mark.exhaustive
 def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
     database = env.name
     previous = env.owner_credentials()
@@ -172,6 +177,7 @@ def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     assert env.owner_credentials() == owner
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("held", ["a wrong password", "another role's credentials"])
 def test_secret_that_does_not_log_in_as_the_role_is_not_stored(env, held):
     other = env.credentials_of("reader")
@@ -183,6 +189,7 @@ def test_secret_that_does_not_log_in_as_the_role_is_not_stored(env, held):
     assert env.credential() is None
 
 
+@pytest.mark.exhaustive
 def test_refill_does_not_undo_a_password_change(env):
     env.put(username=env.name, password="a-new-one")
     plan = run_adoption(env, "refill")
@@ -201,6 +208,7 @@ def test_credential_step_replaces_a_password_that_could_be_refilled(env):
     assert env.owner_credentials() != before
 
 
+@pytest.mark.exhaustive
 def test_login_deletion_drops_nothing_after_its_tenant_was_handed_over(env):
     before = role_of(env)
     for change in (

@@ -17,6 +17,8 @@ from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
+pytestmark = pytest.mark.exhaustive
+
 
 class Passwords(NamedTuple):
     credentials: list[Credentials]
@@ -49,7 +51,6 @@ def ready(env):
     return env
 
 
-@pytest.mark.exhaustive
 def test_dump_without_the_registry_is_adopted_with_its_logins(env, restore):
     drill = Drill(env)
     restore()
@@ -88,7 +89,6 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
         assert try_sql(session, "TABLE hidden") == DENIED
 
 
-@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_command_in_the_status_completes_the_deletion_of_a_login(ready):
     env = ready
@@ -106,7 +106,6 @@ def test_command_in_the_status_completes_the_deletion_of_a_login(ready):
     assert reader.roles() == []
 
 
-@pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
     env = ready
@@ -119,7 +118,6 @@ def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
     assert passwords(env) == before
 
 
-@pytest.mark.exhaustive
 def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(ready):
     env = ready
     before = passwords(ready)
@@ -159,7 +157,6 @@ def test_role_that_only_has_the_name_in_the_spec_is_not_adopted(env):
     assert env.login_rows() == []
 
 
-@pytest.mark.exhaustive
 def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
     env = ready
     role = f"{ready.name}_reader"
@@ -193,7 +190,6 @@ def lock_outs(accounts):
     return sum(isinstance(effect.action, LockOut) for effect in env.effects)
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("is_older", [False, True], ids=["current roles", "older roles"])
 def test_adoption_repeats_a_revocation_only_for_roles_that_predate_it(env, revoked, is_older):
     lose_rows(env)
@@ -208,7 +204,6 @@ def test_adoption_repeats_a_revocation_only_for_roles_that_predate_it(env, revok
     assert [each.works(each.credentials()) for each in revoked] == [True, True]
 
 
-@pytest.mark.exhaustive
 def test_row_that_an_earlier_release_has_adopted_is_not_revoked_again(env, revoked):
     forget = """UPDATE tenant_registry.tenant
         SET rotation = rotation || '{"tokens": [], "revoked_before": ""}' WHERE role_name = %s"""
@@ -222,7 +217,6 @@ def test_row_that_an_earlier_release_has_adopted_is_not_revoked_again(env, revok
     assert at_next_version == 0
 
 
-@pytest.mark.exhaustive
 def test_adoption_with_the_annotation_keeps_the_earlier_passwords_revoked(ready):
     account = Account(ready)
     leaked = account.credentials()

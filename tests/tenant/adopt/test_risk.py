@@ -12,6 +12,8 @@ from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.drill import as_velero_restores, rebuild
 
+pytestmark = pytest.mark.exhaustive
+
 SKIPPED = "skipped, because it was never provisioned and has nothing to lose"
 
 

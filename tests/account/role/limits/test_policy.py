@@ -138,6 +138,7 @@ def test_connection_limit_advice_names_annotation_or_original_role(env):
         assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.status_of("reader").message
 
 
+@pytest.mark.exhaustive
 def test_max_logins_rejects_only_new_logins(env):
     set_policy(env, max_logins="1")
     create_with_login(env)

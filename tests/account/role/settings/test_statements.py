@@ -13,7 +13,7 @@ from hooks.clients.postgres.roles.settings import statement
 from hooks.clients.postgres.roles.slots import parse_setting
 from tests.support.accounts.controller import INSTANCES
 
-pytestmark = pytest.mark.matrix(admin="createrole")
+pytestmark = [pytest.mark.matrix(admin="createrole"), pytest.mark.exhaustive]
 
 FRAGMENTS = [*"'\"\\,;$%{} =\n\0é", "--", "/*", "%s", "$$", "E'", "select", "; RESET ALL", "A"]
 VALID = ["0", "1", "1.5", "2s", "2MB", "on", "UTC", "ISO", "auto", "postgres", "serializable"]

@@ -83,6 +83,7 @@ def test_jit_is_disabled(env: ServerEnvironment) -> None:
     assert shown == [("off",)]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(admin="createrole")
 def test_timed_out_transaction_is_rolled_back(
     env: ServerEnvironment, row: Row, sessions: ExitStack

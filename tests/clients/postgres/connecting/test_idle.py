@@ -243,6 +243,7 @@ def test_instance_check_always_opens_new_session(
     assert not_none(error_of(enter)).code == INVALID_AUTHORIZATION
 
 
+@pytest.mark.exhaustive
 def test_unresponsive_idle_session_is_replaced(
     servers: PostgresServers, env: ServerEnvironment
 ) -> None:

@@ -73,6 +73,7 @@ def test_terminated_session_is_unavailable(env, open_connection, way):
     assert isinstance(failure(way, connection, "SELECT 1"), Unavailable)
 
 
+@pytest.mark.exhaustive
 def test_error_of_the_callback_during_a_wait_is_the_one_raised(open_connection):
     out_of_time = OutOfTime("PostgreSQL", "not contacted")
 

@@ -40,6 +40,7 @@ def test_silence_after_creating_a_role_rolls_it_back(env, admin, row, fail_to_co
     assert env.query("SELECT 1 FROM pg_roles WHERE rolname = %s", row.role) == []
 
 
+@pytest.mark.exhaustive
 def test_silence_after_setting_login_rolls_it_back(env, admin, row, fail_to_commit):
     admin.tenants.rows.insert_row(row)
     admin.tenants.roles.create_role(row.uid, Credentials(row.role, "password"))

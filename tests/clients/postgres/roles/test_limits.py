@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from hooks.clients.postgres.connecting import idle
 from hooks.clients.postgres.roles import limits
 from tests.support.postgres.client import create_account, credentials_of, planned, terminated
@@ -31,6 +33,7 @@ def test_instance_limits_only_its_own_managed_and_unlocked_accounts(env, admin, 
     assert [each.role for each in admin.limits.of_instance(other.instance_uid)] == [other.role]
 
 
+@pytest.mark.exhaustive
 def test_busy_server_loses_only_the_controllers_pooled_sessions(
     env, admin, other, connect, monkeypatch
 ):

@@ -153,6 +153,7 @@ def test_only_one_concurrent_role_creation_succeeds(
     assert not_none(admin.tenants.rows.row(row.uid)).role_oid == role_oid(env, row.role)
 
 
+@pytest.mark.exhaustive
 def test_concurrent_role_changes_all_succeed(
     env: ServerEnvironment, admin: Admin, row: Row, sessions: ExitStack
 ) -> None:
