@@ -10,8 +10,9 @@ _BASE64 = "A-Za-z0-9+/="
 # OpenSSL ignores these at the end of a line, such as the no-break space of a pasted text.
 _INVISIBLE = r"\x00-\x20\x80-\xff"
 _BEGIN = re.compile(r"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----")
-# The body has no other marker, because a key may follow a cut block.
-_BLOCK = re.compile(rf"{_BEGIN.pattern}((?:[{_BASE64}{_INVISIBLE}]++|-(?!----))++)-----END \1-----")
+# The body has no other marker, because a key may follow a cut block, and no line that is a comment.
+_BODY = rf"(?:[{_BASE64}{_INVISIBLE}]++|(?<!\n)-(?!----))++"
+_BLOCK = re.compile(rf"{_BEGIN.pattern}({_BODY})-----END \1-----")
 _STRAY = re.compile(rf"[^{_BASE64}\s]", re.ASCII)
 _TRUSTED = "TRUSTED CERTIFICATE"
 _VERSION_TAG = b"\xa0"
@@ -38,6 +39,16 @@ def blocks(text: str) -> tuple[str, ...]:
     Whitespace stays as it is written, because a change would reach every Secret.
     """
     return tuple(_block(label, body) for label, body in _labelled_bodies(text))
+
+
+def is_loadable(block: str) -> bool:
+    """Return whether OpenSSL loads a block. Otherwise, it refuses the whole file that has it."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        context.load_verify_locations(cadata=block.replace(_TRUSTED, "CERTIFICATE"))
+    except ssl.SSLError:
+        return False
+    return True
 
 
 def read(text: str) -> Contents:

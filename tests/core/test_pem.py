@@ -4,6 +4,7 @@ import base64
 import random
 import ssl
 from datetime import UTC, datetime
+from textwrap import indent
 
 import pytest
 import trustme
@@ -37,6 +38,7 @@ DER_OF_KEY = base64.b64decode("".join(KEY.splitlines()[1:-1]))
         "no-break spaces in Latin-1": (A.replace("\n", "\xa0\r\n") + B, (A, B)),
         "the old label": (relabelled(A, "X509") + B, (A, B)),
         "a key with the old label": (relabelled(ssl.DER_cert_to_PEM_cert(DER_OF_KEY), "X509"), ()),
+        "a certificate that is commented out": (A + indent(B, "-- "), (A,)),
         "a key between": (A + KEY + B, (A, B)),
         "a key after a cut block": (CUT + KEY + B, (B,)),
         "a key as a certificate": (ssl.DER_cert_to_PEM_cert(DER_OF_KEY), ()),
@@ -72,7 +74,7 @@ def test_what_is_left_out_is_reported(text, has_trust_settings, has_damaged_bloc
     "block",
     {
         "CRLF": A.replace("\n", "\r\n").rstrip() + "\n",
-        "whitespace": A.replace("\n", " \t\f\v\n  ").rstrip() + "\n",
+        "whitespace": A.replace("\n", " \t\f\v\n").rstrip() + "\n",
         "the old label": relabelled(A, "X509"),
         "trust settings": relabelled(A, "TRUSTED"),
     },
@@ -98,6 +100,25 @@ def loaded_by_openssl(path):
     except ssl.SSLError:
         return set()
     return set(map(ssl.DER_cert_to_PEM_cert, context.get_ca_certs(binary_form=True)))
+
+
+@rows(
+    "other",
+    {
+        "indented": indent(B, "  "),
+        "indented in a browser": indent(B, "\xa0 "),
+        "commented out": indent(B, "-- "),
+        "on one line": B.replace("\n", "\xa0"),
+        "with empty lines": B.replace("\n", "\n\xa0\n"),
+        "a placeholder": "-----BEGIN CERTIFICATE-----\nMIIB\u2026\n-----END CERTIFICATE-----\n",
+        "a key": ssl.DER_cert_to_PEM_cert(DER_OF_KEY),
+    },
+)
+def test_unusable_block_of_a_file_does_not_make_the_others_unreadable(tmp_path, other):
+    original, copy = tmp_path / "original.crt", tmp_path / "copy.crt"
+    original.write_text(A + other, encoding="utf-8")
+    copy.write_text(ca_files.certificates(original), encoding="ascii")
+    assert loaded_by_openssl(copy) == {A}
 
 
 def test_what_openssl_loads_despite_stray_characters_at_line_ends_is_kept(tmp_path):
