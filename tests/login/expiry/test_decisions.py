@@ -14,8 +14,8 @@ from hooks.core.decision import Act, Ended, Met
 from hooks.core.errors import Unavailable
 from hooks.core.options import PREFIX
 from hooks.core.reads import UNREAD, Found
-from hooks.login import expiry, privileges, status
-from hooks.login.expiry import EndSessions, SetExpiry
+from hooks.login import expiry_gate, privileges, status
+from hooks.login.expiry_gate import EndSessions, SetExpiry
 from hooks.login.gates import PROVISIONING_GATES
 from hooks.login.spec import parse
 from tests.support.accounts.login_facts import (
@@ -128,6 +128,10 @@ STRANGER = member(NEVER, is_recorded=False, is_unverified_slot=True)
             observed(DAY, member(administrators(-60), has_sessions=True)),
             "met",
         ),
+        "an administrator's time that has passed after ours": (
+            observed(-DAY, member(administrators(-60))),
+            "Expired",
+        ),
         "sessions before the time": (observed(1, member(ours(1), has_sessions=True)), "met"),
         "sessions after it": (observed(-DAY, CONNECTED), ENDING),
         "sessions of a slot": (observed(-DAY, EXPIRED, CONNECTED), ENDING),
@@ -172,7 +176,7 @@ STRANGER = member(NEVER, is_recorded=False, is_unverified_slot=True)
     },
 )
 def test_gate(facts, expected):
-    assert summary(expiry.not_expired(facts.account)) == expected
+    assert summary(expiry_gate.not_expired(facts)) == expected
 
 
 ELSEWHERE = replace(STORED, owner=MARKS | {"instance": "another"})
@@ -209,7 +213,7 @@ def test_login_without_a_verified_role_has_expired_only_if_no_role_may_be_open(
     decision = evaluate(facts)
     result = type(decision.action) if decision.action else decision.verdict.reason
     assert (decision.gate, result) == (gate, expected)
-    assert list(expiry.actions(facts.account)) == []
+    assert list(expiry_gate.actions(facts)) == []
 
 
 @rows(

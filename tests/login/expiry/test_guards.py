@@ -4,6 +4,7 @@ from itertools import count
 
 import pytest
 
+from hooks import clients
 from hooks.clients.postgres.values import RETIRED_AT
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
@@ -152,6 +153,48 @@ def test_revocation_with_a_sealed_vault_leaves_no_old_password(env, account, hol
     assert_locked_out(holder)
 
 
+@pytest.mark.parametrize("rotations", [0, 1])
+def test_password_that_was_replaced_in_the_vault_does_not_return(env, account, rotations):
+    if rotations:
+        account.start()
+    old = account.annotate(expires_at=PAST)
+    new = Credentials(old.name, "written-while-it-was-expired")
+    store = env.services().credentials
+    path = f"{env.path}/reader"
+    store.store(path, clients.Credentials(new.name, new.password), after=store.read(path).version)
+    account.reconcile()
+    assert account.condition("Ready").reason == "Expired"
+    idle = FaultInjector()
+    env.sync("reader", kind=LOGINS, wrap=idle.services)
+    assert idle.writes == []
+
+    with sealed(env):
+        account.annotate(expires_at=FUTURE)
+        assert not account.works(old)
+
+    assert account.reconcile() == new
+    assert account.works(new)
+    assert account.condition("Ready").reason == "Ready"
+
+
+def test_reopening_waits_for_a_narrowing_that_fails(env, account):
+    env.edit_login("reader", access="ReadWrite")
+    account.reconcile()
+    credentials = account.annotate(expires_at=PAST)
+    env.as_superuser("ALTER ROLE {me} NOLOGIN")
+    env.edit_login("reader", access="ReadOnly")
+
+    account.annotate(expires_at=FUTURE)
+    assert not account.works(credentials)
+    assert account.condition("Ready").reason == "ProvisioningFailed"
+
+    env.as_superuser("ALTER ROLE {me} LOGIN")
+    account.reconcile()
+    with env.session(credentials) as session:
+        assert try_sql(session, "SELECT FROM invoices") == SUCCEEDED
+        assert try_sql(session, "DELETE FROM invoices") != SUCCEEDED
+
+
 def test_extension_waits_for_a_revocation_that_fails(env, account, holder):
     holder.keep(account.credentials(), env.name)
     account.annotate(expires_at=PAST)
@@ -167,11 +210,12 @@ def test_extension_waits_for_a_revocation_that_fails(env, account, holder):
     assert_locked_out(holder)
 
 
-@pytest.mark.parametrize("lock", ["NOLOGIN", "VALID UNTIL '2001-01-01'"])
+@pytest.mark.parametrize("lock", ["NOLOGIN", "VALID UNTIL '2001-01-01'", "VALID UNTIL 'today'"])
 def test_administrators_lock_outlasts_an_extension_and_a_removal(env, account, lock):
     credentials = account.credentials()
     account.annotate(expires_at=PAST)
     env.as_superuser(f"ALTER ROLE {account.role} {lock}")
+    account.reconcile()
 
     for time in (FUTURE, None):
         account.annotate(expires_at=time)

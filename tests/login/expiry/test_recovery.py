@@ -74,6 +74,23 @@ def test_adoption_does_not_reopen_a_closed_login_whose_successor_has_expired(env
     assert account.works(credentials)
 
 
+def test_adoption_by_an_expired_login_keeps_an_administrators_later_lock(env, account):
+    env.as_superuser(f"ALTER ROLE {account.role} VALID UNTIL 'today'")
+    locked = valid_until(account)
+    delete_without_finalizer(env)
+    env.sync_instance()
+    env.make_login()
+    set_time(account, PAST)
+
+    code, output = adopt(env, "--apply", "retained")
+    assert code == 0, output
+
+    set_time(account, FUTURE)
+    env.sync_login()
+    assert valid_until(account) == locked
+    assert "has expired (VALID UNTIL)" in account.condition("Ready").message
+
+
 @pytest.mark.parametrize("fix", ["extend", "delete"])
 def test_expired_login_does_not_hold_back_the_refill_of_its_tenant(env, account, fix):
     owner = Account(env)
