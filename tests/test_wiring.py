@@ -1,9 +1,11 @@
 """Wiring: token and CA files, and the whole application with its real clients."""
 
 import json
+from functools import cache
 from pathlib import Path
 
 import pytest
+import trustme
 from structlog.testing import capture_logs
 
 from hooks import application, wiring
@@ -64,8 +66,9 @@ def test_removed_token_is_revoked_and_logged_once(
     assert tokens() == [b"kept", b"two"]
 
 
+@cache
 def certificate(name: str) -> str:
-    return f"-----BEGIN CERTIFICATE-----\n{name}\n-----END CERTIFICATE-----\n"
+    return trustme.CA(organization_name=name).cert_pem.bytes().decode()
 
 
 def test_replaced_ca_file_is_reloaded_without_restart(tmp_path: Path) -> None:
@@ -78,7 +81,7 @@ def test_replaced_ca_file_is_reloaded_without_restart(tmp_path: Path) -> None:
     assert authorities() == certificate("new")
 
 
-@pytest.mark.parametrize("text", [None, "", certificate("x" * 250_000)])
+@pytest.mark.parametrize("text", [None, "", certificate("big") * 500], ids=["gone", "empty", "big"])
 def test_unusable_ca_file_keeps_last_bundle_and_is_logged_once(
     tmp_path: Path, text: str | None
 ) -> None:
