@@ -45,7 +45,8 @@ _WATCHED_SCHEMAS = f"""
 _EXPORT = f"""{database.SESSION}
     DO $$ BEGIN PERFORM pg_relation_size(oid) FROM {TABLES}; END $$;
     BEGIN ISOLATION LEVEL READ COMMITTED;
-    SELECT pg_export_snapshot() WHERE 2 = num_nonnulls(
+    SELECT pg_export_snapshot() WHERE 3 = num_nonnulls(
+        set_config('hooks.queued', '{{}}', true),
         set_config('hooks.tables', to_json(ARRAY(
             SELECT t FROM ({_WATCHED_TABLES}) t))::text, true),
         set_config('hooks.schemas', to_json(ARRAY(
@@ -60,31 +61,47 @@ _RECORDED_SCHEMAS = """
     json_to_recordset(current_setting('hooks.schemas')::json)
         s (id oid, name name, was_being_dropped boolean)
 """
+# The functions, because a DBA may have revoked the views pg_locks and pg_stat_activity.
 _LOCKS = """
-    SELECT locktype, database, relation, classid, objid, mode, granted,
-        pid = pg_backend_pid() AS is_own,
+    SELECT *, pid = pg_backend_pid() AS is_own,
         pid IN (
-            SELECT pid FROM pg_stat_activity
+            SELECT pid FROM pg_stat_get_activity(NULL)
             WHERE application_name = current_setting('application_name')
-                AND usename = session_user AND pid <> pg_backend_pid()) AS is_of_dump
-    FROM pg_locks
-    WHERE database IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+                AND pg_get_userbyid(usesysid) = session_user AND pid <> pg_backend_pid()
+        ) AS is_of_dump
+    FROM pg_lock_status()
+    WHERE coalesce(database, 0) IN (
+        0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+"""
+# The transactions that wait for a table of pg_dump; NULL once that has ended.
+_QUEUED = """
+    SELECT ARRAY(
+        SELECT transactionid FROM locks WHERE locktype = 'transactionid' AND granted AND pid IN (
+            SELECT pid FROM locks WHERE NOT granted AND mode = 'AccessExclusiveLock'
+                AND relation IN (
+                    SELECT relation FROM locks WHERE is_of_dump AND granted AND relation >= 16384)))
+    WHERE EXISTS (SELECT FROM locks WHERE is_of_dump AND locktype = 'relation')
 """
 # The locks are read first: a table that is locked, and still unchanged after that, stays so.
-# A DROP SCHEMA waits for pg_dump, so it can commit just before the last check, and is harmless.
+# What waits for pg_dump, as DROP SCHEMA does, can commit just before the last check, harmlessly.
 _FIND_CHANGE = f"""
-    DO $$ DECLARE locked oid[]; being_dropped oid[]; changed text; BEGIN
+    DO $$ DECLARE locked oid[]; being_dropped oid[]; queued xid[]; changed text; BEGIN
         PERFORM pg_stat_clear_snapshot();
+        WITH locks AS MATERIALIZED ({_LOCKS})
         SELECT array_agg(relation) FILTER (WHERE is_of_dump AND locktype = 'relation'),
             array_agg(objid) FILTER (
-                WHERE classid = 'pg_namespace'::regclass AND mode = 'AccessExclusiveLock')
-        INTO locked, being_dropped FROM ({_LOCKS}) l WHERE granted;
+                WHERE classid = 'pg_namespace'::regclass AND mode = 'AccessExclusiveLock'),
+            coalesce(({_QUEUED}), current_setting('hooks.queued')::xid[])
+        INTO locked, being_dropped, queued FROM locks WHERE granted;
+        PERFORM set_config('hooks.queued', queued::text, true);
 
         SELECT format('the table %s', name) INTO changed FROM {_RECORDED_TABLES}
         WHERE version IS DISTINCT FROM (SELECT {_VERSION} FROM pg_class c WHERE oid = id)
         UNION ALL
         SELECT format('the schema %I', name) FROM {_RECORDED_SCHEMAS}
-        WHERE EXISTS (SELECT FROM pg_namespace WHERE (oid = id) <> (nspname = name))
+        WHERE EXISTS (
+                SELECT FROM pg_namespace WHERE (oid = id OR nspname = name)
+                    AND (oid, nspname) <> (id, name) AND NOT xmin = ANY (queued))
             AND (NOT was_being_dropped OR id IN (SELECT oid FROM pg_namespace))
         LIMIT 1;
         PERFORM set_config('hooks.changed', coalesce(changed, ''), true);
@@ -104,14 +121,22 @@ _FIND_CHANGE = f"""
     END $$;
     SELECT translate(current_setting('hooks.changed'), chr(10), '?');
 """  # noqa: S608  constants
-# This session keeps its locks on the catalogs, and pg_dump needs those too, even to connect. If it
-# lacks one for which a statement such as VACUUM FULL is waiting, none of the three can go on.
-_FIND_BLOCKED_CATALOG = f"""
-    WITH locks AS ({_LOCKS})
-    SELECT coalesce(min(format('the catalog %s', relation::regclass)), '') FROM locks
-    WHERE NOT granted AND mode = 'AccessExclusiveLock' AND relation IN (
-        SELECT relation FROM locks WHERE is_own
-        EXCEPT SELECT relation FROM locks WHERE is_of_dump AND granted);
+# The server sees no deadlock if pg_dump waits for this session, even through others:
+# - This session keeps its locks on the catalogs, and pg_dump needs those too, even to connect. It
+#   must not lack one for which a statement such as VACUUM FULL is waiting.
+# - CREATE INDEX CONCURRENTLY waits for the snapshot, and a TRUNCATE ahead of pg_dump for that.
+_FIND_DEADLOCK = f"""
+    WITH RECURSIVE locks AS ({_LOCKS}), blockers AS (
+        SELECT pid, relation FROM locks WHERE is_of_dump AND NOT granted
+        UNION SELECT unnest(pg_blocking_pids(pid)), relation FROM blockers)
+    SELECT translate(coalesce(min(cause), ''), chr(10), '?') FROM (
+        SELECT format('the catalog %s', relation::regclass) AS cause FROM locks
+        WHERE NOT granted AND mode = 'AccessExclusiveLock' AND relation IN (
+            SELECT relation FROM locks WHERE is_own
+            EXCEPT SELECT relation FROM locks WHERE is_of_dump AND granted)
+        UNION ALL
+        SELECT format('the table %s', relation::regclass) FROM blockers
+        WHERE pid = pg_backend_pid()) causes;
 """  # noqa: S608  constants
 _PAUSE = "SELECT least(1, extract(epoch FROM clock_timestamp() - now()) / 10)::numeric(4, 3);"
 """The seconds until the next check. At first they are few, to see the locks of a short dump."""
@@ -122,7 +147,7 @@ _PAUSE = "SELECT least(1, extract(epoch FROM clock_timestamp() - now()) / 10)::n
 # An archive that is written to a pipe lacks the offsets that a parallel restore needs.
 # The archive repeats the session's standard_conforming_strings, and PostgreSQL 19 refuses `off`.
 _DUMP = r"""
-export_snapshot=$1 find_change=$2 find_blocked_catalog=$3 pause=$4
+export_snapshot=$1 find_change=$2 find_deadlock=$3 pause=$4
 export LC_ALL=C PGOPTIONS="$PGOPTIONS -c standard_conforming_strings=on"
 ask() {
     reply=
@@ -133,7 +158,7 @@ finds_nothing() {
 }
 watch() {
     while kill -0 $dump 2>/dev/null; do
-        finds_nothing "$find_change" && finds_nothing "$find_blocked_catalog" || return
+        finds_nothing "$find_change" && finds_nothing "$find_deadlock" || return
         ask "$pause" && sleep "$reply" || return
     done
     finds_nothing "$find_change"
@@ -173,7 +198,7 @@ class Attempt(NamedTuple):
 def attempt_dump(workspace: Workspace) -> Attempt:
     """Write the file `archive`, which has the rows of one snapshot if the result is a success."""
     output = bytearray()
-    requests = _EXPORT, _FIND_CHANGE, _FIND_BLOCKED_CATALOG, _PAUSE
+    requests = _EXPORT, _FIND_CHANGE, _FIND_DEADLOCK, _PAUSE
     result = workspace.run(_DUMP, *requests, write=output.extend)
     encoding, _, changed = output.decode(errors="surrogateescape").partition(" ")
     return Attempt(result, printable(charset.received(changed, encoding)))
