@@ -11,7 +11,8 @@ def describe_missing(error: ModuleNotFoundError) -> str:
     version = ".".join(map(str, _NEWEST))
     with_pip = "pip install '.[demo]'"
     # Not --force, with which pipx keeps the Python of the existing installation.
-    with_pipx = f"pipx uninstall database-hooks; pipx install --python python{version} '.[demo]'"
+    reinstall = f"pipx uninstall database-hooks; pipx install --python python{version} '.[demo]'"
+    with_pipx = f"python{version} -V && {{ {reinstall}; }}"
     problem = "This command needs the extra 'demo'"
     if sys.version_info[:2] > _NEWEST:
         problem += f" and Python {version}, because cel-expr-python has no wheel for a newer one"

@@ -116,14 +116,14 @@ def shell(python, tmp_path):
 
 @pytest.mark.variants("release")
 @rows(
-    ("installation", "program"),
+    ("installation", "phrase"),
     {
-        "pip": ("pip install --no-compile '.[demo]'", "python3.14"),
-        "pipx": ("pip install pipx && pipx install '.[demo]'", "pipx"),
-        "pipx with only the plugin": ("pip install pipx && pipx install .", "pipx"),
+        "pip": ("pip install --no-compile '.[demo]'", "-m venv"),
+        "pipx": ("pip install pipx && pipx install '.[demo]'", "pipx install"),
+        "pipx with only the plugin": ("pip install pipx && pipx install .", "pipx install"),
     },
 )
-def test_commands_that_validate_print_how_to_get_a_supported_python(installation, program, shell):
+def test_commands_that_validate_print_how_to_get_a_supported_python(installation, phrase, shell):
     commands = [
         "metalocal check metalocal/example",
         "hooks customize tenant --local samples/postgresqltenant-minimal.yaml",
@@ -132,6 +132,6 @@ def test_commands_that_validate_print_how_to_get_a_supported_python(installation
     for command in (*commands, "hooks demo --once", "hooks test .", "hooks serve --local"):
         refusal = shell(command, code=2)
         assert "and Python 3.14" in refusal
-    (advice,) = (line for line in refusal.splitlines() if line.split()[0] == program)
+    (advice,) = (line for line in refusal.splitlines() if phrase in line)
     output = shell(" && ".join([advice, *commands]))
     assert "checked: 3, problems: 0" in output
