@@ -109,8 +109,12 @@ def test_duplicates_stop_the_script_until_they_are_removed(team, env):
 
     (without_indexes,) = (each for each in spans(DOCS / "guides/databases.md") if "enable_" in each)
     env.as_owner(without_indexes, "DELETE FROM writes WHERE token = 'a' AND id > 1")
-    leftovers = [name for name, _ in team.rows(INDEXES) if name.endswith("_ccnew")]
-    env.as_owner(f"DROP INDEX {', '.join(leftovers)}")
+    invalid = "SELECT indexrelid::regclass::text FROM pg_index WHERE NOT indisvalid"
+    for (name,) in team.rows(f"{invalid} AND strpos(indexrelid::regclass::text, '_ccnew') > 0"):
+        credentials = env.postgres.superuser if "pg_toast." in name else env.owner_credentials()
+        with env.session(credentials) as session:
+            session.execute(f"DROP INDEX CONCURRENTLY {name}")
+    assert team.rows(invalid) == []
     ended = run_script(team)
 
     assert ended.returncode == 0, ended.stderr
