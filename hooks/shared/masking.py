@@ -59,8 +59,11 @@ _JOINT = re.compile(rf"'(?:[\s)]{{0,200}}+{_GAP}\|\||{_GAP},)?{_OPENING}'")
 """What stands between two parts of a value, such as `''`, `' || '` or the `', '` of CONCAT."""
 _LITERAL = re.compile(rf"(?:[^']|{_JOINT.pattern})++")
 """The content of an SQL literal, in which a quote is doubled, and which may continue in another."""
-_IDENTIFIER = re.compile(r'(?:[^"]|"")++')
-"""The content of a value in double quotes. Druid takes it for a column, which its error names."""
+_IDENTIFIER = re.compile(r"""(?:(?!\b\w++\s*+=>\s*+')[^"]|"")++""")
+"""The content of a value in double quotes. Druid takes it for a column, which its error names.
+
+It ends before another argument, which a stray quote in a comment must not swallow.
+"""
 
 
 def secret_arguments(text: str) -> Iterator[tuple[int, int]]:

@@ -161,6 +161,10 @@ NAMED_ARGUMENTS = {
         f'http(password => "{MASK}", a => "b")',
     ),
     "double quotes that are not closed": (f'http(token => "{MARKER}', f'http(token => "{MASK}'),
+    "after a stray double quote": (
+        f"http(/* password => \" */ secretKey => 'a\"{MARKER}')",
+        f"http(/* password => \"{MASK}secretKey => '{MASK}')",
+    ),
     "a continued literal": (f"http(password => 'a'\n'{MARKER}')", f"http(password => '{MASK}')"),
     "a concatenation": (f"http(password => 'a' || '{MARKER}')", f"http(password => '{MASK}')"),
     "a concatenation with a comment": (
