@@ -38,7 +38,7 @@ def test_warning_has_both_versions_and_no_statement():
     assert "REFRESH" not in message
 
 
-@pytest.mark.matrix(since=15)
+@pytest.mark.matrix(since=17)  # conda-forge builds the earlier versions without ICU
 def test_tenant_stays_ready_and_warns_until_the_version_is_refreshed(env):
     create_with_locale(env, icu_locale="de")
     env.create_ready_login()
