@@ -102,7 +102,7 @@ ENDING = EndSessions(ORIGINAL)
 EXPIRED = member(ours(-DAY))
 CONNECTED = member(ours(-DAY), has_sessions=True)
 AS_READ = Expiry(ours(DAY).seconds + 0.000127, "2026-03-02T13:00:00.000127+01:00")
-STRANGER = member(NEVER, is_recorded=False, is_unverified_slot=True)
+UNVERIFIED_SLOT = member(NEVER, is_recorded=False, is_unverified_slot=True)
 
 
 @rows(
@@ -171,8 +171,11 @@ STRANGER = member(NEVER, is_recorded=False, is_unverified_slot=True)
             observed("soon", member(NEVER, can_login=False), row=replace(OWN, was_enabled=False)),
             "InvalidSpec",
         ),
-        "an unverified slot before the time": (observed(DAY, member(ours(DAY)), STRANGER), "met"),
-        "an unverified slot after it": (observed(-DAY, EXPIRED, STRANGER), "Conflict"),
+        "an unverified slot before the time": (
+            observed(DAY, member(ours(DAY)), UNVERIFIED_SLOT),
+            "met",
+        ),
+        "an unverified slot after it": (observed(-DAY, EXPIRED, UNVERIFIED_SLOT), "Conflict"),
     },
 )
 def test_gate(facts, expected):
