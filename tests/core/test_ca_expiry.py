@@ -7,7 +7,7 @@ import pytest
 
 from hooks.core import ca_expiry
 from hooks_demo.servers.certificates import Authority
-from tests.support.certificates import copy_of_ca
+from tests.support.certificates import copy_of_ca, with_damaged_date
 from tests.support.tables import rows
 
 NOW = datetime(2030, 6, 1, tzinfo=UTC)
@@ -71,6 +71,23 @@ def test_description_has_the_subject_and_the_date(pem, left, ending):
 def test_certificate_that_is_no_ca_is_omitted(authority):
     certificate = authority.issue("leaf", dns=["localhost"])
     assert ca_expiry.in_use(certificate.cert.read_text(), NOW) == []
+
+
+@rows(
+    "damage",
+    {
+        "date": with_damaged_date,
+        "cut block": lambda certificate: certificate[:200] + "\n",
+        "comment that is not ASCII": lambda certificate: f"# Tanúsítvány\n{certificate}",
+    },
+)
+def test_damaged_neighbour_hides_no_expiry(pem, damage):
+    neighbour = damage(pem("b", TEN_YEARS, 1000))
+    assert days_left_of_due(neighbour + pem("a", 90, 5)) == [5]
+
+
+def test_repeated_authority_counts_once(pem):
+    assert days_left_of_due(pem("a", 90, 5) * 2) == [5]
 
 
 def test_damaged_bundle_raises_no_error(pem):
