@@ -124,4 +124,6 @@ class ReplacePassword:
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         SetPassword(self.role)(facts, session)
+        message = f"Set the stored password on the expired role {self.role!r}"
+        session.services.events.add(Event(events.PASSWORD_CHANGED, message))
         return RecordAcceptance(self.stamp)(facts, session)

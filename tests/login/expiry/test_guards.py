@@ -162,8 +162,11 @@ def test_password_that_was_replaced_in_the_vault_does_not_return(env, account, r
     store = env.services().credentials
     path = f"{env.path}/reader"
     store.store(path, clients.Credentials(new.name, new.password), after=store.read(path).version)
+    env.events.take()
     account.reconcile()
     assert account.condition("Ready").reason == "Expired"
+    message = f"Set the stored password on the expired role {new.name!r}"
+    assert env.events.take() == [("reader", "PasswordChanged", message)]
     idle = FaultInjector()
     env.sync("reader", kind=LOGINS, wrap=idle.services)
     assert idle.writes == []
