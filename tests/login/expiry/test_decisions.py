@@ -215,7 +215,8 @@ def test_login_without_a_verified_role_has_expired_only_if_no_role_may_be_open(
 ):
     decision = evaluate(facts)
     result = type(decision.action) if decision.action else decision.verdict.reason
-    assert (decision.gate, result) == (gate, expected)
+    assert decision.gate == gate
+    assert result == expected
     assert list(expiry_gate.actions(facts)) == []
 
 
