@@ -10,10 +10,18 @@ from hooks_demo.servers.postgres import PostgresServer
 from tests.support.cluster import control_plane as control_planes
 from tests.support.cluster.control_plane import ControlPlane
 from tests.support.cluster.installation import Installation, install, prepared
+from tests.support.postgres.fixtures import start_logging_server
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     item.add_marker(pytest.mark.e2e)
+
+
+@pytest.fixture(scope="session")
+def postgres(version, authority, tmp_path_factory):
+    """A server that is never replaced, because the installation outlives a module."""
+    with start_logging_server(version, authority, tmp_path_factory) as server:
+        yield server
 
 
 @pytest.fixture(scope="session")

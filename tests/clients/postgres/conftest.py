@@ -15,23 +15,34 @@ from tests.support.postgres.client import (
     planned,
 )
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres.shared_server import SharedServer
 
 SETTINGS = {"log_statement": "all", "autovacuum_naptime": "1d"}
 
 
 @pytest.fixture(scope="session")
-def server(version, tmp_path_factory, authority):
+def shared_server(version, tmp_path_factory, authority):
     hba = [f"host all +{group} 127.0.0.1/32 {method}" for group, method in AUTH_METHODS.items()]
-    with PostgresServer.start(
-        tmp_path_factory.mktemp("postgres"),
-        authority,
-        settings=SETTINGS,
-        hba=[*hba, *HBA],
-        programs=programs_of(version),
-    ) as server:
+
+    def start():
+        server = PostgresServer.start(
+            tmp_path_factory.mktemp("postgres"),
+            authority,
+            settings=SETTINGS,
+            hba=[*hba, *HBA],
+            programs=programs_of(version),
+        )
         for group in AUTH_METHODS:
             server.sql(f"CREATE ROLE {group}")
-        yield server
+        return server
+
+    with closing(SharedServer(start)) as shared:
+        yield shared
+
+
+@pytest.fixture(scope="module")
+def server(shared_server):
+    return shared_server.lend()
 
 
 @pytest.fixture
