@@ -1,3 +1,3 @@
 """Metacontroller hooks that turn custom resources into databases, credentials and jobs."""
 
-__version__ = "0.12.0"
+__version__ = "0.13.0"

@@ -42,7 +42,7 @@ spec:
               app.kubernetes.io/name: database-hooks
       initContainers:
         - name: make-secrets  # populates the Secrets in secrets.yaml if they are empty
-          image: database-hooks:0.12.0
+          image: database-hooks:0.13.0
           imagePullPolicy: IfNotPresent
           args: [make-secrets, database-hooks]
           resources:
@@ -58,7 +58,7 @@ spec:
               drop: [ALL]
       containers:
         - name: hooks
-          image: database-hooks:0.12.0
+          image: database-hooks:0.13.0
           imagePullPolicy: IfNotPresent
           args: [serve]
           ports:

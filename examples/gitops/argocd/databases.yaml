@@ -52,7 +52,7 @@ spec:
   destination: {server: https://kubernetes.default.svc}
   source:
     repoURL: https://git.example.internal/database-hooks
-    targetRevision: v0.12.0  # the release of database-hooks
+    targetRevision: v0.13.0  # the release of database-hooks
     path: charts/database-hooks-crds
   syncPolicy:
     automated: {selfHeal: true}
@@ -68,7 +68,7 @@ spec:
   destination: {server: https://kubernetes.default.svc, namespace: database-hooks}
   source:
     repoURL: https://git.example.internal/database-hooks
-    targetRevision: v0.12.0  # the release of database-hooks
+    targetRevision: v0.13.0  # the release of database-hooks
     path: charts/database-hooks
     helm:
       valuesObject:

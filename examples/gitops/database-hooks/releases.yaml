@@ -10,7 +10,7 @@ metadata: {name: database-hooks-crds, namespace: database-hooks}
 spec:
   url: https://git.example.internal/database-hooks
   ref:
-    tag: v0.12.0  # the release of database-hooks
+    tag: v0.13.0  # the release of database-hooks
   interval: 1h
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
@@ -29,7 +29,7 @@ metadata: {name: database-hooks, namespace: database-hooks}
 spec:
   url: https://git.example.internal/database-hooks
   ref:
-    tag: v0.12.0  # the release of database-hooks
+    tag: v0.13.0  # the release of database-hooks
   interval: 1h
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2

@@ -9,4 +9,4 @@ components:
 images:
   - newName: registry.example.internal/database-hooks  # your image
     name: database-hooks
-    newTag: "0.12.0"
+    newTag: "0.13.0"

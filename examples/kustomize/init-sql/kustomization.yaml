@@ -9,7 +9,7 @@ components:
 images:
   - newName: registry.example.internal/database-hooks  # your image
     name: database-hooks
-    newTag: "0.12.0"
+    newTag: "0.13.0"
 replacements:
   # The Jobs run the controller's image.
   - source:

@@ -8,7 +8,7 @@ components:
 images:
   - newName: registry.example.internal/database-hooks  # your image
     name: database-hooks
-    newTag: "0.12.0"
+    newTag: "0.13.0"
 configMapGenerator:
   - name: database-hooks-ca
     namespace: database-hooks
